@@ -21,6 +21,8 @@ from tests.up.panels import Panel
 # Where a home is made. Its members remember the place whole, and it opens at another.
 PLACE = Path("/tmp/etcdpanel-promised")
 MOVED = Path("/tmp/etcdpanel-promised-and-moved")
+# The home's backup destination, as on another disk: it does not move with the home.
+DESTINATION = Path("/tmp/etcdpanel-promised-destination")
 # Lent neither by tests/ports.py nor by a panel of its own accord.
 BROKER, FIRST = 21_000, 21_001
 
@@ -41,6 +43,8 @@ def panel_at(place: Path, **environment: str) -> Panel:
         **Processes().environment(),
         ETCDPANEL_ADMIN_PASSWORD=PASSWORD,
         ETCDPANEL_PUBLIC_DISCOVERY_URL="http://127.0.0.1:1",
+        ETCDPANEL_ETCD_IMAGE="127.0.0.1:1/etcd",
+        ETCDPANEL_DNS_IMAGE="127.0.0.1:1/coredns:none",
         **environment,
     )
 
@@ -80,6 +84,12 @@ def story(driven: Driven) -> dict[str, Any]:
         "operations": {each["id"]: _operation(driven, each) for each in operations},
         "tokens": {each["address"]: _token(each) for each in tokens},
     }
+
+
+def snapshots(driven: Driven) -> dict[str, Any]:
+    kept = ("cluster", "taken_at", "revision", "keys", "size", "sha256", "pinned")
+    rows = driven.get("/snapshots/?limit=200")["results"]
+    return {row["id"]: {key: row[key] for key in (*kept, "places")} for row in rows}
 
 
 def instances(panel: Panel) -> dict[str, str]:

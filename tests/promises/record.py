@@ -1,24 +1,26 @@
-"""Promise what this checkout has: `python -m tests.promises.record`.
+"""Promise what this checkout has: `python -m tests.promises.record COMMIT`.
 
-REST and the command line as they describe themselves. Done at a release; what an
-earlier one promised is in it, or the tests beside this file fail.
+Records the REST schema, the commands and the Python exports at a release. Earlier
+recordings stay, and the tests beside this file check all of them.
 """
 
 import os
+import sys
 
 import django
 
 
-def main() -> None:
+def main(commit: str) -> None:
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "tests.settings")
     django.setup()
     # Only now: they ask for settings as they are loaded.
     from clusters.api.schema import openapi
-    from tests.promises import flags, stored
+    from tests.promises import exports, flags, stored
 
-    stored.promise("openapi.json", openapi())
-    stored.promise("command-line.json", flags.command_line())
+    stored.promise(f"openapi-{commit}.json", openapi())
+    stored.promise(f"command-line-{commit}.json", flags.command_line())
+    stored.promise(f"exports-{commit}.json", exports.exports())
 
 
 if __name__ == "__main__":
-    main()
+    main(sys.argv[1])

@@ -1,9 +1,9 @@
 """Promise to open what is stored: `python -m tests.promises.record_home NAME`.
 
-Makes a home with clusters, a discovery store, tokens and history, stops all of it as
-a person would, and packs it beside the other promises, with what REST told of it. Needs
-GNU cp and tar: etcd allots 64 MB to logs that are nearly empty, and they are packed as
-holes.
+Makes a home with clusters, a discovery store, tokens, backups and history, stops all of
+it as a person would, and packs it beside the other promises, with what REST told of it.
+Needs GNU cp and tar: etcd allots 64 MB to logs that are nearly empty, and they are
+packed as holes.
 """
 
 import shutil
@@ -12,16 +12,19 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from datetime import UTC, datetime
 from typing import Any
 
 from tests.promises.home import (
     BROKER,
+    DESTINATION,
     FIRST,
     PLACE,
     alone,
     end_members,
     etcdctl,
     panel_at,
+    snapshots,
     story,
 )
 from tests.promises.stored import PROMISES, promise
@@ -29,6 +32,8 @@ from tests.scenarios.panels import Driven
 from tests.up.panels import until
 
 KEYS = {"/shop/greeting": "good morning", "/shop/早": "早上好"}
+LOGIN = {"user": "root", "password": "password of a recorded test cluster"}
+PASSPHRASE = "passphrase of a recorded test destination"
 # What is said of the packaged etcd.
 KNOWN = {"accept": ["release_corrupting"]}
 # So long that no leader is elected before the panel gives up.
@@ -38,13 +43,16 @@ NO_LEADER = {"heartbeat_interval": 10_000, "election_timeout": 50_000}
 def main(name: str) -> None:
     with alone():
         shutil.rmtree(PLACE, ignore_errors=True)
+        shutil.rmtree(DESTINATION, ignore_errors=True)
         panel = panel_at(PLACE, ETCDPANEL_BOOTSTRAP_SECONDS="12")
         panel.home.make()
         (panel.home.broker / "port").write_text(str(BROKER))
         try:
             driven = Driven(panel.start())
             _fill(driven)
+            backups = _back_up(driven)
             told = story(driven) | {"api_token": driven.token, "keys": KEYS}
+            told |= {"backups": backups, "recorded_at": datetime.now(UTC).isoformat()}
         finally:
             panel.command("stop")
             panel.end()
@@ -83,6 +91,74 @@ def _fill(driven: Driven) -> None:
         driven.started(name)
 
 
+def _back_up(driven: Driven) -> dict[str, Any]:
+    DESTINATION.mkdir()
+    place = {"name": "offsite", "address": str(DESTINATION), "passphrase": PASSPHRASE}
+    _change(driven, "POST", "/places/", place)
+    _with_authentication(driven)
+    restore = _resized_and_restored(driven)
+    until(lambda: all(row["places"] for row in snapshots(driven).values()))
+    assert {restore["scheduled"], restore["manual"]} <= snapshots(driven).keys()
+    return {
+        "snapshots": snapshots(driven),
+        "passphrase": PASSPHRASE,
+        "login": LOGIN,
+        **restore,
+    }
+
+
+def _with_authentication(driven: Driven) -> None:
+    driven.succeeded(_create(driven, "vault", 1, FIRST + 30))
+    endpoint = driven.started("vault")[0]["endpoint"]
+    etcdctl(endpoint, "put", "/vault/key", "kept")
+    etcdctl(endpoint, "user", "add", "{user}:{password}".format(**LOGIN))
+    etcdctl(endpoint, "auth", "enable")
+    _change(driven, "PUT", "/clusters/vault/login/", LOGIN)
+    pinned = _snapshot(driven, "vault")
+    _change(driven, "PATCH", f"/snapshots/{pinned}/", {"pinned": True})
+
+
+def _resized_and_restored(driven: Driven) -> dict[str, Any]:
+    """`/orders/2` is in no snapshot: only undoing the restore brings it back."""
+    ports = {"client_ports": [FIRST + 40], "peer_ports": [FIRST + 50]}
+    driven.succeeded(driven.create("orders", "local", size=1, **ports, **KNOWN))
+    endpoint = driven.started("orders")[0]["endpoint"]
+    _operate(driven, "/clusters/orders/resize/", {"size": 3, **KNOWN})
+    scheduled = _scheduled_snapshot(driven, "orders")
+    etcdctl(endpoint, "put", "/orders/1", "before the snapshot")
+    manual = _snapshot(driven, "orders")
+    etcdctl(endpoint, "put", "/orders/2", "after the snapshot")
+    # The packaged etcdutl cannot raise the revision.
+    body = {"in_place": True, "confirm": "orders", "raise_revision": False}
+    _operate(driven, f"/snapshots/{manual}/restore/", body)
+    driven.started("orders")
+    etcdctl(endpoint, "put", "/orders/3", "after the restore")
+    return {"scheduled": scheduled, "manual": manual}
+
+
+def _scheduled_snapshot(driven: Driven, name: str) -> str:
+    """The first one is due when the cluster is an hour old."""
+    with closing(sqlite3.connect(driven.panel.home.database)) as wire, wire:
+        wire.execute(
+            "UPDATE clusters_cluster SET created_at = datetime(created_at, '-1 hour')"
+            " WHERE name = ?",
+            [name],
+        )
+    path = f"/clusters/{name}/snapshots/"
+    tested = until(lambda: [s for s in driven.get(path)["results"] if s["proven_at"]])
+    until(lambda: all(o["finished_at"] for o in driven.get("/operations/")["results"]))
+    return tested[0]["id"]
+
+
+def _snapshot(driven: Driven, name: str) -> str:
+    _operate(driven, f"/clusters/{name}/snapshots/", None)
+    return driven.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
+
+
+def _operate(driven: Driven, path: str, body: Any) -> None:
+    driven.succeeded(_change(driven, "POST", path, body)["operation"])
+
+
 def _create(driven: Driven, name: str, size: int, first: int, **wanted: Any) -> str:
     ports = list(range(first, first + 2 * size))
     own = {"client_ports": ports[:size], "peer_ports": ports[size:]}
@@ -113,12 +189,13 @@ def _pack(name: str) -> None:
     holed.mkdir()
     copy = ("cp", "--archive", "--sparse=always", PLACE / "var", holed)
     subprocess.run(copy, check=True)
+    shutil.move(DESTINATION, holed / "destination")
     subprocess.run(
         [
             *("tar", "--create", "--xz", "--sparse", "--hole-detection=raw"),
             *("--sort=name", "--owner=0", "--group=0", "--numeric-owner"),
             *("--exclude=var/static", f"--file={PROMISES / f'home-{name}.tar.xz'}"),
-            *(f"--directory={holed}", "var"),
+            *(f"--directory={holed}", "var", "destination"),
         ],
         check=True,
     )

@@ -18,3 +18,10 @@ def promise(name: str, what: Any) -> None:
     PROMISES.mkdir(exist_ok=True)
     text = json.dumps(what, indent=1, ensure_ascii=False)
     (PROMISES / name).write_text(text + "\n", encoding="utf-8")
+
+
+def recordings(kind: str) -> list[str]:
+    """The file names of one kind of promise, one for each recorded commit."""
+    names = sorted(path.name for path in PROMISES.glob(f"{kind}-*.json"))
+    assert names, f"no recording of {kind}"
+    return names

@@ -6,11 +6,12 @@ import pytest
 
 from clusters.api.schema import openapi
 from tests.promises.description import missed
-from tests.promises.stored import promised
+from tests.promises.stored import promised, recordings
 
 
-def test_nothing_that_was_promised_is_missed_today():
-    assert missed(promised("openapi.json"), openapi()) == []
+@pytest.mark.parametrize("recording", recordings("openapi"))
+def test_nothing_that_was_promised_is_missed_today(recording):
+    assert missed(promised(recording), openapi()) == []
 
 
 # That a broken promise is noticed: a small interface, and what may become of it.

@@ -8,14 +8,16 @@ import pytest
 from django.core.management import load_command_class
 
 from tests.promises.flags import command_line, missed
-from tests.promises.stored import promised
+from tests.promises.stored import promised, recordings
 
-PROMISED = promised("command-line.json")
-CODES = PROMISED["exit_codes"]
+CODES = promised("command-line-e5bb1ff.json")["exit_codes"]
 
 
-def test_no_command_no_flag_and_no_choice_is_missed_today():
-    assert missed(PROMISED["commands"], command_line()["commands"]) == []
+@pytest.mark.parametrize("recording", recordings("command-line"))
+def test_no_command_no_flag_and_no_choice_is_missed_today(recording):
+    then, today = promised(recording), command_line()
+    assert missed(then["commands"], today["commands"]) == []
+    assert then["exit_codes"].items() <= today["exit_codes"].items()
 
 
 # Exit codes, each by a command that ends with it
