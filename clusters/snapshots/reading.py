@@ -16,10 +16,12 @@ from clusters.snapshots.pages import DamagedError, Database, mapped, newest_meta
 
 # A key of `key`: eight bytes, `_`, eight bytes, and `t` where something was deleted.
 _REVISION, _DELETED = 17, 18
-# More than a member could ever load; each has 40 bytes at least.
+# More than a member could ever load; each has a leaf entry and a revision at least.
 _MOST_REVISIONS = 50_000_000
-_LEAST_BYTES = 40
+_LEAST_BYTES = 16 + _REVISION
 _SEVEN = 0x7F
+# The protobuf tag with which every KeyValue begins.
+_KEY_FIELD = 0x0A
 _LONGEST_NAME = 100
 _RELEASE = re.compile(r"\d{1,3}\.\d{1,3}\.\d{1,4}", re.ASCII)
 
@@ -66,7 +68,7 @@ def _contents(database: Database) -> Contents:
         compact_revision=compacted,
         keys=keys,
         version=_release(cluster.get(b"clusterVersion"), meta.get(b"storageVersion")),
-        members=tuple(map(_name, members.values())),
+        members=tuple(filter(None, map(_name, members.values()))),
         authentication=login.get(b"authEnabled") == b"\x01",
         raft_term=_number(meta, b"term"),
     )
@@ -87,9 +89,10 @@ def _release(*written: bytes | None) -> str:
 
 
 def _name(member: bytes) -> str:
+    """Empty for a member that was added and has not started."""
     try:
-        name = json.loads(member)["name"]
-    except (ValueError, LookupError, TypeError, RecursionError) as error:
+        name = json.loads(member).get("name", "")
+    except (ValueError, AttributeError, RecursionError) as error:
         raise DamagedError from error
     return str(name)[:_LONGEST_NAME]
 
@@ -117,11 +120,13 @@ def _note_all(database: Database, bucket: int, live: LiveKeys) -> int:
     for leaf in database.leaves(bucket):
         for revision, value, end in database.entries(leaf):
             is_known = len(revision) in {_REVISION, _DELETED} and revision > before
-            if not is_known or data[value : value + 1] != b"\x0a":
+            if not is_known:
                 raise DamagedError
             before = revision
+            if value == end:  # written by --bump-revision: a revision without a key
+                continue
             key, key_end = _after_size(data, value + 1)
-            if key_end > end:
+            if data[value] != _KEY_FIELD or key_end > end:
                 raise DamagedError
             live.note(data[key:key_end], lives=len(revision) == _REVISION)
     return int.from_bytes(before[:8])

@@ -97,3 +97,18 @@ def test_a_branch_that_leads_to_itself_is_refused(file):
             )
     with pytest.raises(DamagedError):
         read(file, bytes(content))
+
+
+def test_a_bumped_revision_is_read_and_counts_as_no_key(file, tmp_path):
+    file.write_bytes(sample())
+    tool = parts.etcd_dir("3.7") / "etcdutl"
+    flags = [f"--data-dir={tmp_path}/new", "--bump-revision=1000", "--mark-compacted"]
+    subprocess.run([tool, "snapshot", "restore", file, *flags], check=True)
+    found = read_contents(tmp_path / "new/member/snap/db")
+    assert (found.keys, found.revision) == (KEYS, REVISION + 1000)
+
+
+def test_a_member_that_never_started_has_no_name(file):
+    name = b',"name":"etcd1"'
+    found = read(file, database().replace(name, b" " * len(name)))
+    assert (found.members, found.keys) == ((), KEYS)
