@@ -20,10 +20,10 @@ from clusters.actions.reconciling import reconcile_once
 from clusters.actions.restoring import (
     prove_snapshot,
     recover_cluster,
-    restore_as_new,
     restore_in_place,
     undo_restore,
 )
+from clusters.actions.restoring_new import restore_as_new
 from clusters.actions.retrying import retry_operation
 from clusters.actions.settings import change_cluster, set_hands_off
 from clusters.actions.snapshot_places import (

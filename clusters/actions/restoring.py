@@ -1,4 +1,4 @@
-"""Try a snapshot, make a cluster of it, or let one go back to it and return."""
+"""Test a snapshot, restore it in place, undo that, or recover a cluster."""
 
 import secrets
 import uuid
@@ -9,7 +9,6 @@ from typing import Any
 from django.db import transaction
 
 from clusters.actions.asking import Asker, active_operation, authorise, once
-from clusters.actions.clusters import create_cluster
 from clusters.actions.finding import find_cluster
 from clusters.actions.giving_way import start_instead
 from clusters.actions.trials import try_uploaded
@@ -17,7 +16,7 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.member_rules import BREAKS_QUORUM
 from clusters.core.rules import unaccepted
 from clusters.core.text import say
-from clusters.models import Cluster, Operation, Snapshot
+from clusters.models import Cluster, Operation
 from clusters.models.operation import Kind
 from clusters.queries.recovering import recovery
 from clusters.queries.restoring import (
@@ -25,7 +24,6 @@ from clusters.queries.restoring import (
     cluster_of,
     earlier_of,
     in_place_problems,
-    request_like,
 )
 from clusters.queries.snapshots import kept_snapshot
 
@@ -38,35 +36,6 @@ def prove_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Operation:
         return try_uploaded(asker, row)
     request = {"name": cluster_of(row).name, "snapshot": row.key}
     return _once(asker, Kind.PROVE, request)
-
-
-def restore_as_new(
-    asker: Asker,
-    snapshot_id: uuid.UUID | str,
-    name: str,
-    *,
-    hosts: Sequence[str] = (),
-    accept: Sequence[str] = (),
-) -> Operation:
-    """Create a cluster like the one of the snapshot, with what that held.
-
-    Without `hosts` it goes to the same ones; if one is gone, to the first usable one.
-    """
-    authorise(asker)
-    row = kept_snapshot(snapshot_id)
-    with transaction.atomic():
-        operation = create_cluster(asker, request_like(row, name, hosts, accept))
-        _keep_login(operation, row)
-    return operation
-
-
-def _keep_login(operation: Operation, row: Snapshot) -> None:
-    """Its users are those of the snapshot, so the old cluster's login fits there."""
-    old = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
-    known = {str(pk): kept for pk, kept in old.values_list("pk", "sealed_login")}
-    if kept := known.get(row.cluster_uuid):
-        new = Cluster.objects.filter(name=operation.cluster_name, sealed_login="")
-        new.update(sealed_login=kept)
 
 
 def restore_in_place(

@@ -14,7 +14,7 @@ from clusters.models import Operation, Snapshot
 from clusters.models.operation import Kind
 from clusters.queries.offers import host_offers
 from clusters.queries.places import places
-from clusters.queries.restoring import request_like
+from clusters.queries.restoring_new import request_like
 
 
 def try_uploaded(asker: Asker, row: Snapshot) -> Operation:

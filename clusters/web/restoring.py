@@ -11,6 +11,7 @@ from clusters import actions, queries
 from clusters.actions.asking import authorise
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.texts import translate
+from clusters.web import restoring_new
 from clusters.web.answers import asker, page, status_of, told
 
 
@@ -38,12 +39,7 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
                 raise_revision=written.get("raise_revision") == "on",
             )
         else:
-            operation = actions.restore_as_new(
-                asker(request),
-                snapshot_id,
-                written.get("name", "").strip(),
-                accept=written.getlist("accept"),
-            )
+            operation = restoring_new.submit(request, snapshot_id)
     except (SpecError, ConflictError) as error:
         return _form(request, snapshot_id, error)
     return redirect("operation", operation_id=operation.pk)
@@ -78,21 +74,13 @@ def _form(
     written = request.POST
     context = {
         "snapshot": snapshot,
-        "new_name": written.get("name") or _new_name(snapshot),
+        "new": restoring_new.form_context(request, snapshot, error),
         "raises": written.get("raise_revision") == "on" or error is None,
         "accepted": written.getlist("accept"),
-        **(refusal(error, "name", "confirm") if error else {}),
+        **(refusal(error, "confirm", *restoring_new.fields(request)) if error else {}),
     }
     status = status_of(error) if error else 200
     return render(request, "snapshots/restore.html", context, status=status)
-
-
-def _new_name(snapshot: queries.SnapshotRow) -> str:
-    """An uploaded one may have that of its cluster, which is not here."""
-    name = snapshot.cluster
-    if snapshot.uploaded and not queries.is_taken(name):
-        return name
-    return queries.free_name(name[:36])
 
 
 def refusal(error: SpecError | ConflictError, *fields: str) -> dict[str, Any]:

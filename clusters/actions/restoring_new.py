@@ -1,0 +1,41 @@
+"""Restore a snapshot as a new cluster."""
+
+import uuid
+from collections.abc import Sequence
+
+from django.db import transaction
+
+from clusters.actions.asking import Asker, authorise
+from clusters.actions.clusters import create_cluster
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.queries.restoring_new import request_like
+from clusters.queries.snapshots import kept_snapshot
+
+
+def restore_as_new(
+    asker: Asker,
+    snapshot_id: uuid.UUID | str,
+    name: str,
+    *,
+    hosts: Sequence[str] = (),
+    accept: Sequence[str] = (),
+) -> Operation:
+    """Create a cluster like the one of the snapshot, with what that held.
+
+    Without `hosts` it goes to the same ones; if one is gone, to the first usable one.
+    """
+    authorise(asker)
+    row = kept_snapshot(snapshot_id)
+    with transaction.atomic():
+        operation = create_cluster(asker, request_like(row, name, hosts, accept))
+        _keep_login(operation, row)
+    return operation
+
+
+def _keep_login(operation: Operation, row: Snapshot) -> None:
+    """Its users are those of the snapshot, so the old cluster's login fits there."""
+    old = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
+    known = {str(pk): kept for pk, kept in old.values_list("pk", "sealed_login")}
+    if kept := known.get(row.cluster_uuid):
+        new = Cluster.objects.filter(name=operation.cluster_name, sealed_login="")
+        new.update(sealed_login=kept)
