@@ -30,7 +30,11 @@ _WORST_FIRST = (
 def worst_first(clusters: Iterable[ClusterRow]) -> list[ClusterRow]:
     return sorted(
         clusters,
-        key=lambda row: (_WORST_FIRST.index(ClusterState(row.verdict.state)), row.name),
+        key=lambda row: (
+            _WORST_FIRST.index(ClusterState(row.verdict.state)),
+            not row.warnings,
+            row.name,
+        ),
     )
 
 
@@ -45,7 +49,7 @@ def _cluster(cluster: ClusterRow) -> tuple[str, ...]:
         cluster.name,
         word(cluster.verdict.state),
         f"{serving}/{cluster.size}",
-        _problem(cluster),
+        " ".join([_problem(cluster), *(w.what for w in cluster.warnings)]).strip(),
     )
 
 

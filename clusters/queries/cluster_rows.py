@@ -1,6 +1,6 @@
 """One line of a list of clusters: what was asked, beside what was last seen."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
@@ -14,6 +14,7 @@ from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE
+from clusters.queries.cluster_warnings import ClusterWarning, cluster_warnings
 from clusters.queries.next_acts import NextAct, next_acts
 from clusters.queries.texts import translate
 from clusters.queries.verdicts import FRESH, VerdictView, verdict_of, with_state
@@ -50,6 +51,7 @@ class ClusterRow:
     operation_kind: str | None
     is_held: bool
     next_act: NextAct | None = None
+    warnings: tuple[ClusterWarning, ...] = ()
 
 
 def cluster_list(
@@ -64,7 +66,7 @@ def cluster_list(
     found = list(rows[: limit + 1])
     page = found[:limit]
     busy = active_operations({cluster.name for cluster in page})
-    shown = [ClusterRow(**row_of(c, busy.get(c.name))) for c in page]
+    shown = [ClusterRow(**row) for row in row_fields(page, busy)]
     acts = next_acts({row.name: row.verdict for row in shown}, busy)
     advised = tuple(replace(row, next_act=acts.get(row.name)) for row in shown)
     return advised, (page[-1].name if len(found) > limit else None)
@@ -72,14 +74,16 @@ def cluster_list(
 
 def cluster_row(name: str) -> ClusterRow:
     cluster = find_cluster(name)
-    return ClusterRow(**row_of(cluster, active_operations({name}).get(name)))
+    return ClusterRow(**row_fields([cluster], active_operations({name}))[0])
 
 
 def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     """Clusters with their members and hosts, and what was last seen of them."""
     with_members = ("host", "observation") if of_members else ("host",)
     members = Member.objects.select_related(*with_members)
-    rows = Cluster.objects.select_related("observation", "created_by")
+    rows = Cluster.objects.select_related(
+        "observation", "created_by", "snapshot_schedule"
+    )
     rows = rows.annotate(is_fresh=FRESH)
     return rows.prefetch_related(Prefetch("members", members))
 
@@ -115,6 +119,17 @@ def active_operations(names: set[str]) -> dict[str, Operation]:
 def facts_of(cluster: Cluster) -> Mapping[str, Any]:
     seen = getattr(cluster, "observation", None)
     return seen.facts if seen else {}
+
+
+def row_fields(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> list[dict[str, Any]]:
+    """The fields of a ClusterRow for each cluster, with its warnings."""
+    warnings = cluster_warnings(clusters, running)
+    return [
+        row_of(c, running.get(c.name)) | {"warnings": warnings[c.name]}
+        for c in clusters
+    ]
 
 
 def row_of(cluster: Cluster, running: Operation | None) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from clusters.queries.cluster_rows import (
     active_operations,
     facts_of,
     find_cluster,
-    row_of,
+    row_fields,
     serving_of,
 )
 from clusters.queries.connecting import ContainerAccess, container_access
@@ -99,7 +99,7 @@ def cluster_page(name: str) -> ClusterPage:
     members = member_rows(cluster, spec)
     endpoints = _endpoints(spec, members)
     busy = active_operations({name})
-    row = row_of(cluster, busy.get(name))
+    (row,) = row_fields([cluster], busy)
     return ClusterPage(
         **row,
         next_act=next_acts({name: row["verdict"]}, busy).get(name),

@@ -30,7 +30,7 @@ from clusters.queries.cluster_rows import (
     ClusterRow,
     active_operations,
     facts_of,
-    row_of,
+    row_fields,
     with_observation,
 )
 from clusters.queries.snapshots import is_old, newest_proven
@@ -142,11 +142,13 @@ def _count(named: Q) -> dict[str, tuple[int, int]]:
 def _shown(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
     found = list(rows)
     busy = active_operations({cluster.name for cluster in found})
-    return tuple(_row(cluster, busy.get(cluster.name)) for cluster in found)
+    pairs = zip(found, row_fields(found, busy), strict=True)
+    return tuple(_row(cluster, row, busy.get(cluster.name)) for cluster, row in pairs)
 
 
-def _row(cluster: Cluster, running: Operation | None) -> OverviewRow:
-    row = row_of(cluster, running)
+def _row(
+    cluster: Cluster, row: Mapping[str, Any], running: Operation | None
+) -> OverviewRow:
     verdict, facts = row["verdict"], facts_of(cluster)
     backed_up_at: datetime | None = getattr(cluster, "backed_up_at", None)
     short: Mapping[str, Any] = facts.get("brief") or {}

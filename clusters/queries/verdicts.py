@@ -25,6 +25,7 @@ from clusters.models import Cluster, Operation
 from clusters.models.operation import ACTIVE
 from clusters.queries.texts import stored, translate
 
+READ_ONLY = "read-only"
 # A cluster is looked at every 5 s. What is that old is told, and not believed.
 STALE = timedelta(seconds=60)
 # By the database's clock, as the look itself; an annotation named `is_fresh`.
@@ -55,6 +56,14 @@ class VerdictView:
     code: str = ""
     commands: tuple[str, ...] = ()
     notes: tuple[NoteView, ...] = ()
+
+    @property
+    def label(self) -> str:
+        """The state as people see it. For programs, read-only stays `degraded`."""
+        codes = {self.code, *(note.code for note in self.notes)}
+        has_alarm = bool(codes & {Code.NO_SPACE, Code.CORRUPT})
+        is_degraded = self.state == ClusterState.DEGRADED
+        return READ_ONLY if is_degraded and has_alarm else self.state
 
     @property
     def is_out_of_date(self) -> bool:

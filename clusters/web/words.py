@@ -34,6 +34,7 @@ class Look:
 CLUSTER: Mapping[str, Look] = {
     ClusterState.HEALTHY: Look(_("healthy"), "good", "check"),
     ClusterState.DEGRADED: Look(_("degraded"), "warn", "alert"),
+    "read-only": Look(_("read-only"), "bad", "cross"),
     ClusterState.NO_QUORUM: Look(_("no quorum"), "bad", "cross"),
     ClusterState.UNREACHABLE: Look(_("unreachable"), "bad", "cross"),
     ClusterState.CREATING: Look(_("being created"), "busy", "turning"),

@@ -23,7 +23,7 @@ from clusters.web import tags, timeline, words
 @pytest.mark.parametrize(
     ("table", "states"),
     [
-        (words.CLUSTER, ClusterState),
+        (words.CLUSTER, [*ClusterState, "read-only"]),
         (words.MEMBER, MemberStatus),
         (words.STEP, StepState),
         (words.CHECK, FindingLevel),
@@ -39,7 +39,7 @@ from clusters.web import tags, timeline, words
     ],
 )
 def test_every_state_has_its_word(table, states):
-    assert set(table) == {state.value for state in states}
+    assert set(table) == {str(state) for state in states}
 
 
 def test_every_form_of_an_export_has_its_title_and_its_sentence():

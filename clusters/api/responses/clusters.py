@@ -33,6 +33,18 @@ class NoteAnswer(Answer):
     commands = ListField(child=CharField())
 
 
+class ClusterWarningAnswer(Answer):
+    """A problem that the state does not show. A healthy cluster can have some."""
+
+    code = CharField(
+        help_text="For example operation_paused, backup_overdue, destination_failing "
+        "or copy_overdue."
+    )
+    label = CharField(help_text="A short name for it.")  # type: ignore[assignment]
+    what = CharField()
+    do = CharField()
+
+
 class VerdictAnswer(Answer):
     """The state of a cluster: what, why and what to do."""
 
@@ -154,6 +166,7 @@ class ClusterRowAnswer(Answer):
     host_kind = CharField()
     hosts = ListField(child=CharField())
     verdict = VerdictAnswer()
+    warnings = ClusterWarningAnswer(many=True)
     marks = MarkAnswer(many=True)
     hands_off = BooleanField(help_text="True if automatic repair is paused.")
     serving = IntegerField(

@@ -51,7 +51,7 @@ class Command(PanelCommand):
             self.print_json([asdict(cluster) for cluster in clusters])
         else:
             self._show(given, clusters)
-        is_well = all(cluster.verdict.state in WELL for cluster in clusters)
+        is_well = all(c.verdict.state in WELL and not c.warnings for c in clusters)
         return Exit.DONE if is_well or not given.check else Exit.UNHEALTHY
 
     def _show(self, given: Namespace, clusters: list[ClusterRow]) -> None:

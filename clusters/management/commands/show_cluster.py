@@ -94,6 +94,8 @@ def _how_it_is(page: ClusterPage) -> Iterator[str]:
     for note in verdict.notes:
         yield f"{note.code}: {note.what} {note.do}".rstrip()
         yield from _indented(note.commands)
+    for warning in page.warnings:
+        yield f"{warning.code}: {warning.what} {warning.do}".rstrip()
     for line in page.drift:
         yield _("Changed outside the panel: %s") % line
     for mark in page.marks:

@@ -1,0 +1,133 @@
+"""Problems of a cluster that its members' health does not show, such as late backups.
+
+Every interface shows them beside the state, and `list-clusters --check` fails on any.
+To add one, write a function like `_overdue_backups` and list it in `cluster_warnings`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+
+from django.db.models import Max
+from django.utils import timezone
+
+from clusters.core.health import ClusterState
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Operation, Place, Snapshot
+from clusters.queries.texts import translate
+
+# A scheduled snapshot waits for a running operation, and takes time itself.
+BACKUP_GRACE = timedelta(hours=1)
+COPY_GRACE = timedelta(hours=6)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClusterWarning:
+    """One problem: a stable `code`, a short `label`, what is wrong and what to do."""
+
+    code: str
+    label: str
+    what: str
+    do: str
+
+
+Found = Iterator[tuple[Cluster, ClusterWarning]]
+
+
+def cluster_warnings(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> dict[str, tuple[ClusterWarning, ...]]:
+    """Warnings by cluster name, for rows of `with_observation`.
+
+    The number of queries does not depend on the number of clusters.
+    """
+    by_name: dict[str, tuple[ClusterWarning, ...]] = {c.name: () for c in clusters}
+    staying = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
+    for cluster, found in (
+        *_paused_operations(clusters, running),
+        *_overdue_backups(staying),
+        *_destination_problems(staying),
+    ):
+        by_name[cluster.name] += (found,)
+    return by_name
+
+
+def _warning(code: str, label: Text, what: Text, do: Text) -> ClusterWarning:
+    return ClusterWarning(
+        code=code, label=translate(label), what=translate(what), do=translate(do)
+    )
+
+
+def _is_being_deleted(operation: Operation | None) -> bool:
+    return operation is not None and operation.rules.state == ClusterState.DELETING
+
+
+def _paused_operations(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> Found:
+    what = say("A paused operation blocks automatic repair and scheduled snapshots.")
+    label, do = say("operation paused"), say("Resume or cancel the operation.")
+    for cluster in clusters:
+        operation = running.get(cluster.name)
+        if operation is not None and operation.paused_at is not None:
+            yield cluster, _warning("operation_paused", label, what, do)
+
+
+def _overdue_backups(clusters: Sequence[Cluster]) -> Found:
+    scheduled = {str(c.pk): c for c in clusters if hasattr(c, "snapshot_schedule")}
+    kept = Snapshot.objects.filter(cluster_uuid__in=scheduled, deleted_at=None)
+    newest = dict(kept.values_list("cluster_uuid").annotate(Max("taken_at")))
+    for key, cluster in scheduled.items():
+        interval = timedelta(hours=cluster.snapshot_schedule.hours)
+        due = newest.get(key, cluster.created_at) + interval
+        if timezone.now() > due + BACKUP_GRACE:
+            what = say(
+                "The snapshot that was due at {when} UTC has not been taken.",
+                when=f"{due:%Y-%m-%d %H:%M}",
+            )
+            do = say("Take a snapshot now. If that fails, the operation says why.")
+            yield cluster, _warning("backup_overdue", say("backup overdue"), what, do)
+
+
+def _destination_problems(clusters: Sequence[Cluster]) -> Found:
+    for place in Place.objects.all():
+        if place.code:
+            yield from _failing(place, clusters)
+        elif place.created_at < timezone.now() - COPY_GRACE:
+            yield from _overdue_copies(place, clusters)
+
+
+def _failing(place: Place, clusters: Sequence[Cluster]) -> Found:
+    """It affects every cluster that has snapshots or a schedule."""
+    what = say(
+        "The backup destination {name} is failing. {why}",
+        name=place.name,
+        why=Text.from_json(place.reason),
+    )
+    do = Text.from_json(place.cure)
+    found = _warning("destination_failing", say("destination failing"), what, do)
+    kept = Snapshot.objects.filter(deleted_at=None).order_by()
+    backed_up = set(kept.values_list("cluster_uuid", flat=True).distinct())
+    for cluster in clusters:
+        if str(cluster.pk) in backed_up or hasattr(cluster, "snapshot_schedule"):
+            yield cluster, found
+
+
+def _overdue_copies(place: Place, clusters: Sequence[Cluster]) -> Found:
+    """A link that is too slow, or a mount that hangs, raises no error."""
+    old = Snapshot.objects.filter(
+        is_here=True, deleted_at=None, taken_at__lt=timezone.now() - COPY_GRACE
+    )
+    expected = dict(old.values_list("cluster_uuid").annotate(Max("taken_at")))
+    there = Snapshot.objects.filter(copies__place=place)
+    copied = dict(there.values_list("cluster_uuid").annotate(Max("taken_at")))
+    for cluster in clusters:
+        key = str(cluster.pk)
+        if key in expected and (key not in copied or copied[key] < expected[key]):
+            what = say(
+                "The snapshot of {when} UTC has not reached the destination {name}.",
+                when=f"{expected[key]:%Y-%m-%d %H:%M}",
+                name=place.name,
+            )
+            do = say("Check the link to the destination and the panel's worker.")
+            yield cluster, _warning("copy_overdue", say("copy overdue"), what, do)

@@ -1,0 +1,102 @@
+"""Warnings appear beside a cluster's state on pages, in REST and in the commands."""
+
+from datetime import timedelta
+from io import StringIO
+
+import pytest
+from django.core.management import call_command
+from django.utils import timezone
+
+from clusters import queries
+from clusters.core.text import say
+from clusters.models import Cluster, Observation, Place, PlaceCopy, SnapshotSchedule
+from tests import builders
+
+
+@pytest.fixture
+def cluster(docker):
+    row = builders.observed(builders.cluster_row("a"))
+    Observation.keep("healthy", {"serving": 3}, cluster=row)
+    Cluster.objects.update(created_at=timezone.now() - timedelta(days=2))
+    return row
+
+
+def destination(**columns):
+    place = Place.objects.create(name="nas", where={"address": "/mnt/nas"}, **columns)
+    Place.objects.update(created_at=timezone.now() - timedelta(days=2))
+    return place
+
+
+def destination_failing(_cluster):
+    builders.snapshot_row()
+    destination(code="place_full", reason=say("There is no space left.").as_json())
+
+
+def backup_overdue(cluster):
+    SnapshotSchedule.objects.create(cluster=cluster, hours=1)
+    builders.snapshot_row(hours=3)
+
+
+def copy_overdue(_cluster):
+    builders.snapshot_row(hours=7)
+    destination()
+
+
+def operation_paused(_cluster):
+    builders.operation_row(kind="upgrade", paused_at=timezone.now())
+
+
+def command(*words):
+    out = StringIO()
+    try:
+        call_command(*words, stdout=out)
+    except SystemExit as ended:
+        return ended.code, out.getvalue()
+    return 0, out.getvalue()
+
+
+@pytest.mark.parametrize(
+    "cause", [destination_failing, backup_overdue, copy_overdue, operation_paused]
+)
+def test_every_interface_shows_the_warning(cluster, visitor, admin_client, cause):
+    assert command("list_clusters", "--check")[0] == 0
+    cause(cluster)
+
+    found = admin_client.get("/api/v1/clusters/a/").json()
+    (warning,) = found["warnings"]
+    assert (found["verdict"]["state"], warning["code"]) == ("healthy", cause.__name__)
+    assert warning["what"] in admin_client.get("/api/v1/clusters/").text
+    assert warning["label"] in visitor.get("/").text
+    assert warning["what"] in visitor.get("/clusters/a/").text
+    in_admin = admin_client.get(f"/admin/clusters/cluster/{cluster.pk}/change/")
+    assert warning["what"] in in_admin.text
+    assert warning["what"] in command("show_cluster", "a")[1]
+    code, out = command("list_clusters", "--check")
+    assert code == 5
+    assert warning["what"][:30] in out
+
+
+def test_backups_on_time_raise_no_warning(cluster):
+    SnapshotSchedule.objects.create(cluster=cluster, hours=1)
+    builders.snapshot_row(hours=9)  # not copied yet, but a newer one is
+    copied = builders.snapshot_row(hours=1.5)
+    PlaceCopy.objects.create(place=destination(), snapshot=copied)
+    assert queries.cluster_page("a").warnings == ()
+
+
+def test_a_schedule_that_never_took_a_snapshot_is_overdue(cluster):
+    SnapshotSchedule.objects.create(cluster=cluster, hours=24)
+    assert [w.code for w in queries.cluster_page("a").warnings] == ["backup_overdue"]
+
+
+@pytest.mark.parametrize("code", ["no_space", "corrupt"])
+def test_a_cluster_with_an_alarm_is_labelled_read_only(
+    cluster, visitor, admin_client, code
+):
+    Observation.keep("degraded", {"serving": 3, "code": code}, cluster=cluster)
+    for address in ("/", "/clusters/a/"):
+        page = visitor.get(address)
+        assert "read-only" in page.text
+        assert "badge tone-bad" in page.html
+    verdict = admin_client.get("/api/v1/clusters/a/").json()["verdict"]
+    assert (verdict["state"], verdict["code"]) == ("degraded", code)
