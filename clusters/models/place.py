@@ -25,6 +25,8 @@ class Place(models.Model):
     where = models.JSONField(_("address"))
     sealed_secrets = models.TextField(blank=True, editable=False)
     is_encrypted = models.BooleanField(_("encrypted"), default=False)
+    # A folder on the same file system as the panel's own snapshots.
+    on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
     looked_at = models.DateTimeField(_("last checked"), null=True, editable=False)
     listed_at = models.DateTimeField(null=True, editable=False)
     code = models.CharField(max_length=40, blank=True, editable=False)
@@ -71,6 +73,10 @@ class Place(models.Model):
         mine = Place.objects.filter(free | models.Q(owner=owner), pk=self.pk)
         return bool(mine.update(owner=owner, busy_until=Now() + lasts))
 
+    def take_over(self, previous: str, owner: str) -> None:
+        """Move the lease to another owner, if `previous` still has it."""
+        Place.objects.filter(pk=self.pk, owner=previous).update(owner=owner)
+
     def let_go(self, owner: str) -> None:
         Place.objects.filter(pk=self.pk, owner=owner).update(owner="", busy_until=None)
 
@@ -83,6 +89,10 @@ class PlaceCopy(models.Model):
         Snapshot, on_delete=models.CASCADE, related_name="copies"
     )
     compared_at = models.DateTimeField(null=True)
+    # Another panel wrote it. This one deletes it only after a user accepts a warning.
+    is_foreign = models.BooleanField(default=False, db_default=False)
+    # What its manifest there said when last read or written; None if not read yet.
+    pinned = models.BooleanField(null=True)
 
     class Meta:
         constraints: ClassVar = [
