@@ -51,6 +51,12 @@ def watch_clusters() -> None:
 
 
 @shared_task
+def watch_cluster(cluster_id: str) -> None:
+    """Observe one cluster for a request that waits for the result."""
+    sweep.observe_one(int(cluster_id))
+
+
+@shared_task
 def watch_snapshots() -> None:
     """Follow what lies in the folder of snapshots, and what people decided about it."""
     _look_at_snapshots()

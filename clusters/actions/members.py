@@ -14,6 +14,7 @@ from clusters.actions.asking import (
     once,
 )
 from clusters.actions.finding import find_cluster, refuse_old
+from clusters.actions.fresh_check import refresh_observation
 from clusters.actions.giving_way import start_instead
 from clusters.core.errors import Problem, SpecError
 from clusters.core.rules import unaccepted
@@ -49,6 +50,7 @@ def replace_member(
 def _replace(
     asker: Asker, request: dict[str, Any], generation: int | None
 ) -> Operation:
+    refresh_observation(request["name"])
     cluster = find_cluster(request["name"])
     refuse_old(cluster, generation)
     found = replacement(cluster.name, request["member"])
@@ -124,6 +126,7 @@ def _change(
     confirm: str,
     generation: int | None,
 ) -> Operation:
+    refresh_observation(request["name"])
     for _ in range(_TRIES):
         cluster = find_cluster(request["name"])
         refuse_old(cluster, generation)

@@ -33,6 +33,11 @@ def ring_watch() -> None:
     _ring("watch_hosts")
 
 
+def ring_cluster(cluster_id: int) -> bool:
+    """Request an observation of one cluster; False if the broker refuses it."""
+    return _ring("watch_cluster", cluster_id)
+
+
 def ring_check(check_id: uuid.UUID) -> None:
     _ring("run_check", check_id)
 
@@ -54,21 +59,31 @@ def ring_snapshots() -> None:
     _ring("watch_snapshots")
 
 
-def _ring(task: str, *subjects: uuid.UUID | int) -> None:
+def has_external_broker() -> bool:
+    """Whether messages can reach a worker: `memory://` keeps them in this process."""
+    return not str(current_app.conf.broker_url).startswith("memory:")
+
+
+def _ring(task: str, *subjects: uuid.UUID | int) -> bool:
     name = f"clusters.tasks.{task}"
     if not _hands.acquire(blocking=False):
         log.warning("The broker hangs: nobody rings for %s %s", name, subjects)
-        return
+        return False
+    refused = threading.Event()
     told = tuple(str(subject) for subject in subjects)
-    hand = threading.Thread(target=_press, args=(name, told), name="bell", daemon=True)
+    hand = threading.Thread(
+        target=_press, args=(name, told, refused), name="bell", daemon=True
+    )
     hand.start()
     hand.join(PATIENCE_SECONDS)
+    return not refused.is_set()
 
 
-def _press(name: str, subjects: tuple[str, ...]) -> None:
+def _press(name: str, subjects: tuple[str, ...], refused: threading.Event) -> None:
     try:
         current_app.send_task(name, subjects)
     except OperationalError as error:
+        refused.set()
         log.warning("The broker did not take %s %s: %s", name, subjects, error)
     finally:
         _hands.release()

@@ -10,7 +10,7 @@ import uuid
 from collections.abc import Callable
 from datetime import timedelta
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.act import MOST_REPAIRS
@@ -98,12 +98,23 @@ def look_at_clusters() -> int:
     """Observe every cluster, and bring back members whose data is intact, and its
     name server."""
     begun = 0
-    paused = kinds(lambda rules: rules.pauses_watch)
-    others = Operation.objects.filter(state__in=ACTIVE, kind__in=paused)
-    for cluster in Cluster.objects.exclude(name__in=others.values("cluster_name")):
+    for cluster in _watched():
         with apart(cluster):
             begun += _look_at(cluster)
     return begun
+
+
+def observe_one(cluster_id: int) -> None:
+    """Observe a cluster without starting a repair, which would race with a request."""
+    for cluster in _watched().filter(pk=cluster_id):
+        with apart(cluster):
+            watch.observe_cluster(cluster)
+
+
+def _watched() -> QuerySet[Cluster]:
+    paused = kinds(lambda rules: rules.pauses_watch)
+    others = Operation.objects.filter(state__in=ACTIVE, kind__in=paused)
+    return Cluster.objects.exclude(name__in=others.values("cluster_name"))
 
 
 def _look_at(cluster: Cluster) -> bool:

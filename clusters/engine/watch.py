@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from django.db import transaction
 from django.utils import timezone
@@ -40,12 +40,20 @@ from clusters.engine.odd_ones import odd_ones
 from clusters.engine.silence import why_silent
 from clusters.engine.steps.health import PROBE_TIMEOUT, endpoint_of, probe_members
 from clusters.models import Cluster, Host, Member, Observation, Operation
+from clusters.models.clock import database_now
 from clusters.models.cluster_login import LoginLostError
 from clusters.models.operation import ACTIVE
 
 log = logging.getLogger(__name__)
 
 _NOBODY: Mapping[str, MemberReport] = {}
+
+
+class _Start(NamedTuple):
+    """When an observation began, and the highest revision known by then."""
+
+    at: float
+    reached: Reached
 
 
 def observe_host(host: Host) -> HostFacts:
@@ -77,6 +85,8 @@ def observe_cluster(
 
     The members are asked unless all of them have just been `heard`.
     """
+    began = database_now(Cluster.objects.filter(pk=cluster.pk)).timestamp()
+    previous = Observation.began_at(cluster.pk)
     spec = cluster.to_spec()
     tools = wiring.tools_for(spec)
     # Read before the members are asked, so their answers cannot be lower.
@@ -86,6 +96,8 @@ def observe_cluster(
     all_heard = heard.keys() >= {member.name for member in spec.peers}
     said = heard if all_heard else probe_members(spec, tools)
     ours = hear(cluster, spec, seen, said)
+    if Observation.began_at(cluster.pk) > max(began, previous):
+        return seen  # a newer observation was stored meanwhile
     answering = [m for m in spec.voters if ours.reports[m.name].reachable]
     members = []
     for row in cluster.members.all():
@@ -109,7 +121,7 @@ def observe_cluster(
         if member.counts:
             now = _now(row.name, status, report, facts)
             members.append(replace(now, is_stopped=member.is_stopped))
-    _judge(cluster, spec, seen, ours, members, before)
+    _judge(cluster, spec, seen, ours, members, _Start(began, before))
     return seen
 
 
@@ -248,9 +260,10 @@ def _judge(
     seen: ObservedCluster,
     ours: Heard,
     members: Sequence[MemberNow],
-    before: Reached,
+    start: _Start,
 ) -> None:
     """Keep what all of it means for the cluster."""
+    began, before = start
     known = known_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
     reached = before.after(_revision(ours), timezone.now().isoformat())
@@ -274,6 +287,7 @@ def _judge(
         "found_id": as_hex(ours.found_id) if ours.found_id else "",
         "drift": [line.as_json() for line in found_drift],
         "odd": odd,
+        "began_at": began,
         "by_hand": _by_hand(list_drift(spec, ours, known)),
     }
     with transaction.atomic():

@@ -56,6 +56,15 @@ class Observation(models.Model):
         return gettext(self.status)
 
     @classmethod
+    def began_at(cls, cluster_id: int) -> float:
+        """When a cluster's stored observation began, in Unix time by the database's
+        clock; 0 if unknown."""
+        rows = cls.objects.filter(cluster_id=cluster_id)
+        return float(
+            (rows.values_list("facts", flat=True).first() or {}).get("began_at", 0)
+        )
+
+    @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:
         """Replace what was last seen of the subject (cluster=, member=, …)."""
         fresh = {"status": status, "facts": facts, "seen_at": Now()}

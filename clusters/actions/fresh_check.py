@@ -1,0 +1,40 @@
+"""Have a worker observe a cluster before a request is decided on its state."""
+
+import threading
+import time
+
+from django.db import connection
+from django.db.models.functions import Now
+
+from clusters.actions.asking import active_operation
+from clusters.actions.ringing import has_external_broker, ring_cluster
+from clusters.models import Cluster, Observation
+
+# An observation takes about one second when members do not answer.
+TIMEOUT_SECONDS = 10.0
+_POLL_SECONDS = 0.02
+
+
+def refresh_observation(name: str) -> bool:
+    """Wait for an observation of the cluster that began after this call.
+
+    Returns False if none arrives in time. The caller then decides on the stored
+    observation, and the operation's own checks are what protects the cluster.
+
+    Call it outside a transaction: on SQLite, one would block the worker's write.
+    """
+    if connection.in_atomic_block or not has_external_broker():
+        return False
+    running = active_operation(name)
+    if running is not None and running.rules.pauses_watch:
+        return False
+    found = Cluster.objects.filter(name=name).values_list("pk", Now()).first()
+    if found is None or not ring_cluster(found[0]):
+        return False
+    cluster_id, now = found
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while Observation.began_at(cluster_id) < now.timestamp():
+        if time.monotonic() >= deadline:
+            return False
+        threading.Event().wait(_POLL_SECONDS)
+    return True
