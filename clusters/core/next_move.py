@@ -28,7 +28,8 @@ class Standing:
     attempt has made something, which only a delete takes away. `is_delete`: it was
     cancelled by a delete of its cluster. `paused_by` asks for a stop between two turns,
     or has `takes_back` the latest turn. `pauses_on_failure`: whoever does not come back
-    is left to a person, and not taken back with all others.
+    is left to a person, and not taken back with all others. `is_applied`: only the
+    final write check is left, so clients already use the result.
     """
 
     rules: OperationRules
@@ -41,6 +42,7 @@ class Standing:
     paused_by: str = ""
     takes_back: bool = False
     pauses_on_failure: bool = False
+    is_applied: bool = False
     course: Course = field(default_factory=Course)
 
 
@@ -114,6 +116,8 @@ def _on_the_way(now: Standing) -> Move:
 
 def _goes_back(now: Standing) -> bool:
     """Whether what a failure has left is removed."""
+    if now.is_applied:
+        return False
     if now.rules.way_back:
         return now.touched
     return now.rules.rolls_back and not now.keeps and not now.may_hold_data
@@ -171,7 +175,9 @@ def _cancelled(now: Standing, by: str) -> Move:
             Ended.CANCELLED, Failed(code="cancelled", why=why, advice=advice)
         )
     advice = say("Everything that existed before is unchanged.")
-    if now.rules.way_back and now.touched:
+    if now.is_applied:
+        advice = say("The change is applied; only the final write check was skipped.")
+    elif now.rules.way_back and now.touched:
         undone = Failed(code="cancelled", why=why, advice=now.rules.way_back.undone)
         return RollBack(Ended.CANCELLED, undone)
     return End(Ended.CANCELLED, Failed(code="cancelled", why=why, advice=advice))

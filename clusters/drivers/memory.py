@@ -21,6 +21,7 @@ from clusters.core.observed import (
     VolumeSeen,
 )
 from clusters.core.text import say
+from clusters.core.writes import NOSPACE, Alarm
 from clusters.drivers.base import (
     Launch,
     Progress,
@@ -323,11 +324,14 @@ class PretendedMaintenance:
     def defragment(self) -> None:
         self._ask("member_defragment")
 
-    def full(self) -> frozenset[int]:
-        return frozenset(self._ask("member_alarms"))
+    def alarms(self) -> frozenset[Alarm]:
+        return frozenset(Alarm(NOSPACE, i) for i in self._ask("member_alarms"))
 
-    def clear(self, member_id: int) -> None:
-        self._ask("disarm", member_id)
+    def disarm(self, alarm: Alarm) -> None:
+        self._ask("disarm", alarm.member_id)
+
+    def test_write(self) -> None:
+        self._ask("member_test_write")
 
     def releases(self) -> Releases:
         return Releases(**self._ask("member_releases"))

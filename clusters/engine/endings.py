@@ -26,6 +26,7 @@ from clusters.core.plan.planner import plan_rollback
 from clusters.core.plan.upgrading import plan_no_return
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, say
+from clusters.core.writes import WRITES_BLOCKED
 from clusters.engine import log_lines, tickets, watch, watch_stores, wiring
 from clusters.engine.definition import drop_newcomers, spec_of
 from clusters.engine.journal import Entry, Journal, cancel_open, failure
@@ -71,7 +72,8 @@ def settle(
     Members that reported a moment ago are not asked again for the last observation.
     """
     operation = journal.operation
-    if is_complete and not operation.ending:
+    is_blocked = problem is not None and problem.code == WRITES_BLOCKED
+    if (is_complete or is_blocked) and not operation.ending:
         _observe(operation, heard)
     move = _decide(journal, problem, is_complete=is_complete)
     way_back: WayBack | None = None
@@ -178,8 +180,14 @@ def _standing(row: Operation) -> Standing:
         paused_by=row.pause_actor,
         takes_back=row.takes_back,
         pauses_on_failure=row.request.get("pause_on_failure", False),
+        is_applied=_is_applied(row),
         course=course_of(row),
     )
+
+
+def _is_applied(operation: Operation) -> bool:
+    left = operation.steps.filter(rollback=False).exclude(state=StepState.SUCCEEDED)
+    return set(left.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
 
 
 def _may_hold_data(operation: Operation) -> bool:

@@ -30,6 +30,7 @@ from clusters.engine.steps import (
     space,
     stopping,
     volumes,
+    writes,
 )
 from clusters.engine.steps.base import Handler
 
@@ -56,7 +57,8 @@ HANDLERS: dict[StepKind, Handler] = {
     StepKind.STOP_MEMBER: stopping.StopMember(),
     StepKind.COMPACT: space.Compact(),
     StepKind.DEFRAGMENT: space.Defragment(),
-    StepKind.CLEAR_ALARMS: space.ClearAlarms(),
+    StepKind.CLEAR_ALARMS: writes.ClearAlarms(),
+    StepKind.VERIFY_WRITES: writes.VerifyWrites(),
     StepKind.TAKE_SNAPSHOT: snapshots.TakeSnapshot(),
     StepKind.COPY_FIRST: snapshots.CopyFirst(),
     StepKind.PROVE_SNAPSHOT: restoring.ProveSnapshot(),

@@ -8,14 +8,14 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.login import Login
 from clusters.core.observed import Releases
 from clusters.core.text import quote, say
-from clusters.etcd.logins import refusal
+from clusters.core.writes import Alarm
+from clusters.etcd.logins import NEEDED, REFUSED, refusal
 from clusters.etcd.membership import SECONDS
 from clusters.etcd.plain import get
 
 # A large file takes minutes; nobody but that member waits for it.
 DEFRAGMENT_SECONDS = 900.0
 _DOWNGRADE_SECONDS = 10.0
-_NO_SPACE = "NOSPACE"
 # What was asked before is done, or under way.
 _DONE_BEFORE = (
     *("has been compacted", "downgrade job in progress"),
@@ -36,12 +36,16 @@ class Maintenance(Protocol):
         """This member alone; its reads and writes wait meanwhile."""
         ...
 
-    def full(self) -> frozenset[int]:
-        """The IDs of members that have raised the alarm of a full database."""
+    def alarms(self) -> frozenset[Alarm]:
+        """All active alarms, also those of IDs that are no longer members."""
         ...
 
-    def clear(self, member_id: int) -> None:
-        """End that alarm of a member."""
+    def disarm(self, alarm: Alarm) -> None:
+        """Also succeeds if the alarm is not active."""
+        ...
+
+    def test_write(self) -> None:
+        """Commit a write that changes neither keys nor the revision."""
         ...
 
     def releases(self) -> Releases: ...
@@ -75,12 +79,31 @@ class EtcdMaintenance:
         request = etcdrpc.DefragmentRequest()
         self._call("maintenancestub", "Defragment", request, DEFRAGMENT_SECONDS)
 
-    def full(self) -> frozenset[int]:
-        answer = self._alarm("GET", 0)
-        return frozenset(a.memberID for a in answer.alarms if a.alarm == _of_space())
+    def alarms(self) -> frozenset[Alarm]:
+        from clusters.etcd.compat import etcdrpc
 
-    def clear(self, member_id: int) -> None:
-        self._alarm("DEACTIVATE", member_id)
+        request = etcdrpc.AlarmRequest(action=etcdrpc.AlarmRequest.GET)
+        answer = self._call_as_anyone("maintenancestub", "Alarm", request)
+        return frozenset(
+            Alarm(etcdrpc.AlarmType.Name(a.alarm), a.memberID) for a in answer.alarms
+        )
+
+    def disarm(self, alarm: Alarm) -> None:
+        from clusters.etcd.compat import etcdrpc
+
+        request = etcdrpc.AlarmRequest(
+            action=etcdrpc.AlarmRequest.DEACTIVATE,
+            memberID=alarm.member_id,
+            alarm=etcdrpc.AlarmType.Value(alarm.kind),
+        )
+        self._call_as_anyone("maintenancestub", "Alarm", request)
+
+    def test_write(self) -> None:
+        """Grant a lease: alarms and the quota refuse it like a put, and it expires."""
+        from clusters.etcd.compat import etcdrpc
+
+        request = etcdrpc.LeaseGrantRequest(TTL=1)
+        self._call_as_anyone("leasestub", "LeaseGrant", request)
 
     def releases(self) -> Releases:
         try:
@@ -110,15 +133,25 @@ class EtcdMaintenance:
         )
         self._call("maintenancestub", "Downgrade", request, _DOWNGRADE_SECONDS)
 
-    def _alarm(self, action: str, member_id: int) -> Any:
-        from clusters.etcd.compat import etcdrpc
+    def _call_as_anyone(self, stub: str, name: str, request: Any) -> Any:
+        """Repeat the call without credentials if etcd rejects the stored ones.
 
-        request = etcdrpc.AlarmRequest(
-            action=etcdrpc.AlarmRequest.AlarmAction.Value(action),
-            memberID=member_id,
-            alarm=_of_space(),
-        )
-        return self._call("maintenancestub", "Alarm", request, SECONDS)
+        A restore brings back the passwords of its snapshot, and older releases need no
+        user for alarms and leases.
+        """
+        try:
+            return self._call(stub, name, request, SECONDS)
+        except BackendError as error:
+            if error.code != REFUSED:
+                raise
+            rejected = error
+        anonymous = EtcdMaintenance(f"{self._host}:{self._port}")
+        try:
+            return anonymous._call(stub, name, request, SECONDS)
+        except BackendError as error:
+            if error.code == NEEDED:
+                raise rejected from error
+            raise
 
     def _call(self, stub: str, name: str, request: Any, seconds: float) -> Any:
         from clusters.etcd.compat import grpc
@@ -139,9 +172,3 @@ class EtcdMaintenance:
             raise BackendError(text, code="maintenance_refused") from error
         finally:
             client.close()
-
-
-def _of_space() -> int:
-    from clusters.etcd.compat import etcdrpc
-
-    return int(etcdrpc.AlarmType.Value(_NO_SPACE))

@@ -38,6 +38,7 @@ _WORDS = frozenset(
         gettext_noop("rescue_data"),
         gettext_noop("restore_data"),
         gettext_noop("keep_data"),
+        gettext_noop("verify_writes"),
         # Operations, steps and checks
         gettext_noop("queued"),
         gettext_noop("running"),

@@ -66,6 +66,7 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.REMOVE_DNS: gettext_lazy("Network and storage"),
     StepKind.LEAVE_NETWORK: gettext_lazy("Network and storage"),
     StepKind.REMOVE_NETWORK: gettext_lazy("Network and storage"),
+    StepKind.VERIFY_WRITES: gettext_lazy("Final steps"),
     StepKind.FORGET_MEMBER: gettext_lazy("Definition"),
     StepKind.FORGET_CLUSTER: gettext_lazy("Definition"),
 }

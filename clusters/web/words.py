@@ -172,6 +172,7 @@ STEP_TITLES: Mapping[str, Words] = {
     StepKind.COMPACT: _("Drop old revisions of {name}"),
     StepKind.DEFRAGMENT: _("Defragment {name}"),
     StepKind.CLEAR_ALARMS: _("Clear the alarms of {name}"),
+    StepKind.VERIFY_WRITES: _("Check that {name} accepts writes"),
     StepKind.TAKE_SNAPSHOT: _("Copy what {name} holds"),
     StepKind.COPY_FIRST: _("Take a snapshot of {name} first"),
     StepKind.PROVE_SNAPSHOT: _("Test whether a snapshot of {name} can be restored"),

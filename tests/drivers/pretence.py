@@ -29,6 +29,7 @@ LOOKING = frozenset(
         "probe_proxy",
         "member_list",
         "member_alarms",
+        "member_test_write",
         "member_releases",
         "member_hash",
         "member_keys",

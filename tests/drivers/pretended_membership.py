@@ -96,6 +96,10 @@ class Membership(Meeting):
     def member_alarms(self, endpoint: str) -> list[int]:
         return self._asked(endpoint).alarmed
 
+    def member_test_write(self, endpoint: str) -> None:
+        if self._asked(endpoint).alarmed:
+            raise RefusalError("maintenance_refused", "database space exceeded")
+
     def disarm(self, identity: int, endpoint: str) -> None:
         for one in self._all_data(self._asked(endpoint)):
             one.alarmed = [known for known in one.alarmed if known != identity]

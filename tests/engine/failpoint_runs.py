@@ -70,6 +70,7 @@ BY_CHANGE = {
     StepKind.COMPACT: "free_space",
     StepKind.DEFRAGMENT: "free_space",
     StepKind.CLEAR_ALARMS: "free_space",
+    StepKind.VERIFY_WRITES: "free_space",
     StepKind.KEEP_OPTIONS: "configure",
     StepKind.COPY_FIRST: "upgrade",
     StepKind.KEEP_VERSION: "upgrade",

@@ -305,7 +305,7 @@ def test_a_full_database_has_room_again(cluster, change, world):
     world.raise_alarm("a-etcd1", third)
     assert change("free_space").state == "succeeded"
     verbs = [c["verb"] for c in world.calls()]
-    assert verbs.count("member_defragment") == 1  # the others had nothing to win
+    assert verbs.count("member_defragment") == 3
     assert verbs.index("member_compact") < verbs.index("member_defragment")
     assert verbs.index("member_defragment") < verbs.index("disarm")
     assert queries.cluster_page("a").members[1].db_size < 1_000_000

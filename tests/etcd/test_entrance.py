@@ -9,6 +9,7 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.core.login import Login
+from clusters.core.writes import NOSPACE, Alarm
 from clusters.etcd import entrance
 from clusters.etcd.client import probe
 from clusters.etcd.compat import etcdrpc, open_client
@@ -70,8 +71,9 @@ def test_whatever_the_panel_asks_is_answered(site_with, line):
     space = EtcdMaintenance(endpoint, ROOT)
     space.compact(said.revision)
     space.defragment()
-    assert space.full() == frozenset()
-    space.clear(said.member_id)
+    assert space.alarms() == frozenset()
+    space.disarm(Alarm(NOSPACE, said.member_id))
+    space.test_write()
 
 
 @pytest.mark.parametrize("line", LINES)

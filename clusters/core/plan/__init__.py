@@ -39,6 +39,7 @@ class StepKind(StrEnum):
     COMPACT = "compact"
     DEFRAGMENT = "defragment"
     CLEAR_ALARMS = "clear_alarms"
+    VERIFY_WRITES = "verify_writes"
     KEEP_OPTIONS = "keep_options"
     PREPARE_DOWNGRADE = "prepare_downgrade"
     KEEP_VERSION = "keep_version"

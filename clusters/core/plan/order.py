@@ -78,6 +78,7 @@ AFTER: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.COMPACT: (),
     StepKind.DEFRAGMENT: (),
     StepKind.CLEAR_ALARMS: (),
+    StepKind.VERIFY_WRITES: (),
     StepKind.TAKE_SNAPSHOT: (),
     StepKind.COPY_FIRST: (),
     StepKind.PROVE_SNAPSHOT: (),

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, on
 from clusters.core.plan.order import in_turn
+from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
@@ -43,3 +44,4 @@ def _defragmenting(spec: ClusterSpec) -> Iterator[Step]:
 def _clearing(spec: ClusterSpec) -> Iterator[Step]:
     cause = say("etcd refuses writes as long as there is one")
     yield Step(kind=StepKind.CLEAR_ALARMS, target=spec.name, cause=cause)
+    yield verify_writes(spec)

@@ -23,6 +23,7 @@ from clusters.core.releases import Version
 from clusters.core.spec import PEER_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
+from clusters.core.writes import write_failed
 from clusters.drivers.base import Driver
 from clusters.engine.belonging import serves_here
 from clusters.engine.job import Job, Tools
@@ -156,6 +157,8 @@ def late(job: Job, outcome: NotYet, seconds: int) -> Failed:
         return _not_registered(job, outcome, seconds)
     if job.step.kind == StepKind.AWAIT_MEMBER:
         return _not_back(job, seconds)
+    if job.step.kind in {StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES}:
+        return write_failed(job.spec, outcome.why)
     if job.step.kind not in WAITS_FOR_QUORUM:
         return Failed(
             code="step_timed_out",

@@ -11,21 +11,17 @@ from clusters.engine.steps.base import Handler
 from clusters.engine.steps.health import endpoint_of, probe_members
 from clusters.etcd.maintenance import Maintenance
 
-# Less is not worth a pause.
-_LEAST_BYTES = 1024**2
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Asked:
-    """A member that serves, the newest revision of all, and who has raised an alarm."""
+    """A member that serves, and the newest revision of all."""
 
     calls: Maintenance
     revision: int
-    full: frozenset[int]
 
 
-class SpaceHandler(Handler):
-    """A step for which any member will do that serves."""
+class Compact(Handler):
+    """All revisions before the current one are dropped."""
 
     def look(self, job: Job) -> Asked | None:
         reports = probe_members(job.spec, job.tools)
@@ -38,12 +34,7 @@ class SpaceHandler(Handler):
         return Asked(
             calls=calls,
             revision=max(reports[member.name].revision for member in serving),
-            full=calls.full(),
         )
-
-
-class Compact(SpaceHandler):
-    """Whatever is older than now is dropped."""
 
     def judge(self, job: Job, seen: Asked | None) -> Outcome | None:
         if seen is None:
@@ -73,8 +64,8 @@ class Defragment(Handler):
                 why=say("{name} does not answer.", name=name),
                 advice=say("Start it first, then try again."),
             )
-        is_done = "defragmented" in job.made
-        if not is_done and seen.db_size - seen.db_size_in_use >= _LEAST_BYTES:
+        # The size in use lags behind a compaction, so it cannot justify skipping this.
+        if "defragmented" not in job.made:
             return None
         size, of = in_unit(seen.db_size, seen.db_size), unit(seen.db_size)
         text = say("its file has {size} {unit}", size=size, unit=of)
@@ -83,20 +74,6 @@ class Defragment(Handler):
     def act(self, job: Job, seen: MemberReport) -> None:
         job.driver.maintenance(seen.endpoint).defragment()
         job.made["defragmented"] = "yes"
-
-
-class ClearAlarms(SpaceHandler):
-    """No member says any more that its database is full."""
-
-    def judge(self, job: Job, seen: Asked | None) -> Outcome | None:
-        if seen is None:
-            return _nobody(job)
-        return None if seen.full else Done(message=say("there is no alarm"))
-
-    def act(self, job: Job, seen: Asked | None) -> None:
-        if seen is not None:
-            for member_id in seen.full:
-                seen.calls.clear(member_id)
 
 
 def _nobody(job: Job) -> Failed:

@@ -1,0 +1,194 @@
+"""Decide which alarms are obsolete, and explain what blocks writes to a cluster."""
+
+from collections.abc import Collection, Mapping
+from typing import NamedTuple
+
+from clusters.core.observed import MemberReport
+from clusters.core.outcome import Failed
+from clusters.core.sizes import in_unit, unit
+from clusters.core.space import fullest, quota_of
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import Text, say
+
+WRITES_BLOCKED = "writes_blocked"
+NOSPACE, CORRUPT = "NOSPACE", "CORRUPT"
+# etcd raises NOSPACE when a request does not fit, so a full database is often just
+# below its quota. This is etcd's default --max-request-bytes.
+_HEADROOM = 1536 * 1024
+# The limit of the headroom under very small quotas.
+_HEADROOM_SHARE = 0.1
+
+Reports = Mapping[str, MemberReport]
+
+
+class Alarm(NamedTuple):
+    """An entry of etcd's alarm list. The ID is 0 if etcd does not name the member."""
+
+    kind: str
+    member_id: int
+
+
+def has_headroom(spec: ClusterSpec, reports: Reports) -> bool:
+    """Whether a large request fits below the quota on every member."""
+    sizes = ((report.db_size, quota_of(spec, report)) for report in reports.values())
+    return all(
+        size + min(_HEADROOM, quota * _HEADROOM_SHARE) <= quota for size, quota in sizes
+    )
+
+
+def obsolete_alarms(
+    spec: ClusterSpec,
+    reports: Reports,
+    alarms: Collection[Alarm],
+    *,
+    hashes_match: bool,
+) -> frozenset[Alarm]:
+    """The alarms that can be disarmed safely.
+
+    Snapshots and removed members leave alarms of IDs that are not members. etcd 3.5
+    reports real corruption with the ID 0, so that alarm needs matching hashes.
+    """
+    members = {m.id for report in reports.values() for m in report.members}
+
+    def is_obsolete(alarm: Alarm) -> bool:
+        if alarm == Alarm(CORRUPT, 0):
+            return hashes_match
+        if members and alarm.member_id not in members:
+            return True
+        return alarm.kind == NOSPACE and has_headroom(spec, reports)
+
+    return frozenset(filter(is_obsolete, alarms))
+
+
+def write_blocker(
+    spec: ClusterSpec,
+    reports: Reports,
+    alarms: Collection[Alarm],
+    *,
+    is_defragmented: bool,
+) -> Failed | None:
+    """The failure for alarms that still apply, or for a database over its quota."""
+    if corrupt := {alarm.member_id for alarm in alarms if alarm.kind == CORRUPT}:
+        return _corrupt(spec, reports, corrupt)
+    largest = fullest(spec, reports)
+    if largest and (alarms or largest.db_size >= quota_of(spec, largest)):
+        return _full(spec, largest, is_defragmented=is_defragmented)
+    return None
+
+
+def needs_credentials(spec: ClusterSpec, kinds: Collection[str], why: Text) -> Failed:
+    """The failure for alarms that etcd does not let the panel list or disarm."""
+    return Failed(
+        code=WRITES_BLOCKED,
+        why=say(
+            "Writes are blocked by an alarm ({alarms}) that the panel cannot disarm. "
+            "{why}",
+            alarms=", ".join(sorted(kinds)),
+            why=why,
+        ),
+        advice=say(
+            "Store the credentials of a root user (etcdpanel set-login {name}), then "
+            "clear the alarms (etcdpanel clear-alarms {name}). After a restore, users "
+            "and passwords are those of the snapshot.",
+            name=spec.name,
+        ),
+    )
+
+
+def write_failed(spec: ClusterSpec, why: Text) -> Failed:
+    """The failure for any cause other than an alarm or the quota."""
+    return Failed(
+        code=WRITES_BLOCKED,
+        why=say("The cluster did not accept a test write: {why}", why=why),
+        advice=say(
+            "Follow the next step on the cluster's page, or in etcdpanel show-cluster "
+            "{name}.",
+            name=spec.name,
+        ),
+    )
+
+
+def _corrupt(spec: ClusterSpec, reports: Reports, ids: Collection[int]) -> Failed:
+    listed = (member for report in reports.values() for member in report.members)
+    names = sorted({member.name for member in listed if member.id in ids})
+    if not names:
+        return Failed(
+            code=WRITES_BLOCKED,
+            why=say(
+                "Writes are blocked by a CORRUPT alarm that names no member, and the "
+                "panel could not confirm that all members have the same data."
+            ),
+            advice=say(
+                "Start all members and take a snapshot (etcdpanel snapshot-cluster "
+                "{name}), which compares their data. Replace the member that differs, "
+                "then clear the alarms.",
+                name=spec.name,
+            ),
+        )
+    advice = say(
+        "Replace the member (etcdpanel replace-member {name} {member}), which also "
+        "disarms its alarm.",
+        name=spec.name,
+        member=names[0],
+    )
+    if spec.size == 1:
+        advice = say(
+            "Restore a snapshot (etcdpanel restore-cluster {name} --in-place).",
+            name=spec.name,
+        )
+    why = say(
+        "Writes are blocked by a CORRUPT alarm on {names}.", names=", ".join(names)
+    )
+    return Failed(code=WRITES_BLOCKED, why=why, advice=advice)
+
+
+def _full(spec: ClusterSpec, report: MemberReport, *, is_defragmented: bool) -> Failed:
+    quota = int(quota_of(spec, report))
+    sizes = {
+        "used": in_unit(report.db_size, quota),
+        "quota": in_unit(quota, quota),
+        "unit": unit(quota),
+    }
+    command = raise_quota_command(spec.name, report.db_size, quota)
+    if is_defragmented:
+        return Failed(
+            code=WRITES_BLOCKED,
+            why=say(
+                "Nothing to reclaim: after compaction and defragmentation the database "
+                "still uses {used} of {quota} {unit}, so writes stay blocked "
+                "(NOSPACE).",
+                **sizes,
+            ),
+            advice=say(
+                "Raise the quota ({command}), which also clears the alarm. Or delete "
+                "keys, then free space again.",
+                command=command,
+            ),
+        )
+    return Failed(
+        code=WRITES_BLOCKED,
+        why=say(
+            "Writes are blocked (NOSPACE): the database uses {used} {unit} of its "
+            "quota of {quota} {unit}.",
+            **sizes,
+        ),
+        advice=say(
+            "Free space (etcdpanel free-space {name}) or raise the quota ({command}). "
+            "Both clear the alarm.",
+            name=spec.name,
+            command=command,
+        ),
+    )
+
+
+def larger_quota(size: int, quota: int) -> int:
+    """A quota to propose: doubled until the database fills at most two thirds."""
+    proposed = 2 * quota
+    while 3 * size > 2 * proposed:
+        proposed *= 2
+    return proposed
+
+
+def raise_quota_command(name: str, size: int, quota: int) -> str:
+    proposed = larger_quota(size, quota)
+    return f"etcdpanel set-options {name} quota_backend_bytes={proposed}"

@@ -1,0 +1,146 @@
+"""Steps that disarm obsolete alarms and check that a cluster accepts writes."""
+
+from dataclasses import dataclass
+
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.outcome import Done, Failed, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import NOTHING, Text, say
+from clusters.core.writes import (
+    CORRUPT,
+    WRITES_BLOCKED,
+    Alarm,
+    Reports,
+    needs_credentials,
+    obsolete_alarms,
+    write_blocker,
+    write_failed,
+)
+from clusters.engine.job import Job
+from clusters.engine.steps.base import Handler
+from clusters.engine.steps.health import probe_members
+from clusters.etcd.logins import NEEDED, REFUSED
+from clusters.etcd.maintenance import Maintenance
+
+_NOT_AUTHORIZED = frozenset({NEEDED, REFUSED, "login_too_weak"})
+# The key in `Job.made` for the result of the test write, and its values.
+_WRITE, _ACCEPTED, _DENIED = "test_write", "accepted", "denied"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlarmState:
+    """The reachable members and the alarms; `denied` is why etcd did not list them."""
+
+    calls: Maintenance
+    reports: Reports
+    alarms: frozenset[Alarm] = frozenset()
+    obsolete: frozenset[Alarm] = frozenset()
+    denied: Text = NOTHING
+
+
+class ClearAlarms(Handler):
+    """No alarm is active. An alarm that still applies stays, and fails the step."""
+
+    def look(self, job: Job) -> AlarmState:
+        job.heard.clear()  # reports of earlier steps may show alarms that go now
+        probed = probe_members(job.spec, job.tools)
+        reports = {name: report for name, report in probed.items() if report.reachable}
+        member = next((m for m in job.spec.voters if probed[m.name].serves), None)
+        if member is None:
+            text = say("No member of {name} serves.", name=job.spec.name)
+            raise Unavailable(text, code="no_quorum")
+        calls = job.tools.drivers[member.host].maintenance(probed[member.name].endpoint)
+        try:
+            alarms = calls.alarms()
+        except BackendError as error:
+            if error.code not in _NOT_AUTHORIZED:
+                raise
+            return AlarmState(calls=calls, reports=reports, denied=error.text)
+        match = Alarm(CORRUPT, 0) in alarms and _hashes_match(job, probed)
+        obsolete = obsolete_alarms(job.spec, reports, alarms, hashes_match=match)
+        return AlarmState(
+            calls=calls, reports=reports, alarms=alarms, obsolete=obsolete
+        )
+
+    def judge(self, job: Job, seen: AlarmState) -> Outcome | None:
+        if seen.obsolete:
+            return None
+        return _blocker(job, seen) or Done(message=say("there is no alarm"))
+
+    def act(self, job: Job, seen: AlarmState) -> None:
+        try:
+            for alarm in sorted(seen.obsolete):
+                seen.calls.disarm(alarm)
+        except BackendError as error:
+            if error.code not in _NOT_AUTHORIZED:
+                raise
+            kinds = {alarm.kind for alarm in seen.obsolete}
+            raise _as_error(needs_credentials(job.spec, kinds, error.text)) from error
+
+
+class VerifyWrites(ClearAlarms):
+    """No alarm is active, and the cluster has accepted a write."""
+
+    def judge(self, job: Job, seen: AlarmState) -> Outcome | None:
+        cleared = super().judge(job, seen)
+        if not isinstance(cleared, Done):
+            return cleared
+        if _WRITE not in job.made:
+            return None
+        if job.made[_WRITE] == _ACCEPTED:
+            return Done(message=say("the cluster accepted a test write"))
+        return Done(
+            message=say(
+                "the cluster has a quorum, free space and no alarm; a test write needs "
+                "valid etcd credentials"
+            )
+        )
+
+    def act(self, job: Job, seen: AlarmState) -> None:
+        if seen.obsolete:
+            super().act(job, seen)
+            return
+        try:
+            seen.calls.test_write()
+        except Unavailable:
+            raise
+        except BackendError as error:
+            if error.code not in _NOT_AUTHORIZED:
+                # The write itself may have raised an alarm, which explains it better.
+                failure = _blocker(job, self.look(job))
+                raise _as_error(
+                    failure or write_failed(job.spec, error.text)
+                ) from error
+            job.made[_WRITE] = _DENIED
+        else:
+            job.made[_WRITE] = _ACCEPTED
+
+
+def _blocker(job: Job, seen: AlarmState) -> Failed | None:
+    # /health names the kinds of active alarms without credentials.
+    kinds = {kind for report in seen.reports.values() for kind in report.alarms}
+    if seen.denied and kinds:
+        return needs_credentials(job.spec, kinds, seen.denied)
+    follows = any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
+    alarms = seen.alarms - seen.obsolete
+    return write_blocker(job.spec, seen.reports, alarms, is_defragmented=follows)
+
+
+def _hashes_match(job: Job, reports: Reports) -> bool:
+    """Compare all voters at their latest revision, which CORRUPT keeps constant."""
+    if not all(reports[member.name].serves for member in job.spec.voters):
+        return False
+    try:
+        hashes = {
+            job.tools.drivers[m.host].snapshots(reports[m.name].endpoint).hashed(0)
+            for m in job.spec.voters
+        }
+    except BackendError as error:
+        if error.code not in _NOT_AUTHORIZED:
+            raise
+        raise _as_error(needs_credentials(job.spec, [CORRUPT], error.text)) from error
+    return len(hashes) == 1
+
+
+def _as_error(failure: Failed) -> BackendError:
+    return BackendError(failure.why, code=WRITES_BLOCKED, advice=failure.advice)
