@@ -7,6 +7,9 @@ from django.db import transaction
 
 from clusters.actions.asking import Asker, authorise
 from clusters.actions.clusters import create_cluster
+from clusters.core.errors import SpecError
+from clusters.core.restore_settings import UNCHANGED, RestoreSettings, snapshot_problems
+from clusters.core.snapshots import Manifest
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.queries.restoring_new import request_like
 from clusters.queries.snapshots import kept_snapshot
@@ -19,6 +22,7 @@ def restore_as_new(
     *,
     hosts: Sequence[str] = (),
     accept: Sequence[str] = (),
+    settings: RestoreSettings = UNCHANGED,
 ) -> Operation:
     """Create a cluster like the one of the snapshot, with what that held.
 
@@ -26,8 +30,11 @@ def restore_as_new(
     """
     authorise(asker)
     row = kept_snapshot(snapshot_id)
+    request = settings.apply(request_like(row, name, hosts, accept))
+    if problems := tuple(snapshot_problems(request, Manifest.from_json(row.manifest))):
+        raise SpecError(problems)
     with transaction.atomic():
-        operation = create_cluster(asker, request_like(row, name, hosts, accept))
+        operation = create_cluster(asker, request)
         _keep_login(operation, row)
     return operation
 

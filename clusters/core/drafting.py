@@ -132,10 +132,16 @@ def _members(
     count = request.size + request.extra_members
     names = request.member_names or default_member_names(count)
     blocks = {offer.name: _block(request, offer) for offer in chosen}
+    named = {*request.client_ports, *request.peer_ports}
+    taken = {offer.name: {*offer.leased, *named} for offer in chosen}
     members = []
     for index, name in enumerate(names):
         offer = chosen[index % len(chosen)]
         client, peer = blocks[offer.name][index]
+        if index < len(request.preferred_ports):
+            old_client, old_peer = request.preferred_ports[index]
+            client = _reserve(old_client, taken[offer.name]) or client
+            peer = _reserve(old_peer, taken[offer.name]) or peer
         members.append(
             MemberSpec(
                 name=name,
@@ -149,6 +155,14 @@ def _members(
     return tuple(members)
 
 
+def _reserve(port: int, taken: set[int]) -> int | None:
+    """Add the port to `taken` and return it; None if it was taken already."""
+    if port in taken:
+        return None
+    taken.add(port)
+    return port
+
+
 def _given(ports: Sequence[int], index: int, otherwise: int) -> int:
     return ports[index] if ports else otherwise
 
@@ -159,7 +173,8 @@ def _block(request: ClusterRequest, offer: HostOffer) -> tuple[tuple[int, int], 
     if usual is not None and not _crosses(usual, request):
         return (usual,)
     count = request.size + request.extra_members
-    block = free_block(count, {*offer.leased, *named})
+    preferred = {port for pair in request.preferred_ports for port in pair}
+    block = free_block(count, {*offer.leased, *named, *preferred})
     if block is None:
         text = say("{host} has no free range of ports left.", host=offer.name)
         raise SpecError([Problem(field="hosts", code="ports_used_up", text=text)])

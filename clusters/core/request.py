@@ -48,7 +48,8 @@ class ClusterRequest:
     `extra_members` are asked beyond the size. `member_aliases` are further names on
     the members' network, by member. `serves` makes a managed discovery store of the
     cluster, and `volume` names its volume. `snapshot` is the key of the one whose data
-    it begins with.
+    it begins with. `preferred_ports` has a client and a peer port for each member,
+    used where they are free and no ports are named.
     """
 
     name: str
@@ -75,16 +76,20 @@ class ClusterRequest:
     volume: str = ""
     member_aliases: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     snapshot: str = ""
+    preferred_ports: tuple[tuple[int, int], ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         """Without what came later it is what it was before, and has the same hash."""
         whole = asdict(self)
+        if not self.preferred_ports:
+            del whole["preferred_ports"]
         later = ("member_aliases", "memory", "cpus", "labels", "snapshot")
         return {k: value for k, value in whole.items() if value or k not in later}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
         read = {name: tuple(stored.get(name, ())) for name in _LISTS}
+        read["preferred_ports"] = tuple(map(tuple, stored.get("preferred_ports", ())))
         named = stored.get("member_aliases") or {}
         aliases = {member: tuple(names) for member, names in named.items()}
         discovery = DiscoveryRequest.from_json(stored.get("discovery") or {})

@@ -2,13 +2,18 @@
 
 from collections.abc import Mapping, Sequence
 from typing import Any
+from uuid import UUID
 
 from clusters.core.default_host import best_host
 from clusters.core.readable import release_for
+from clusters.core.releases import known_version
 from clusters.core.request import ClusterRequest
 from clusters.core.snapshots import Manifest
-from clusters.models import Host, Snapshot
+from clusters.core.spec import ClusterSpec
+from clusters.core.topology import FIRST_PORT, LAST_PORT
+from clusters.models import Cluster, Host, Operation, Snapshot
 from clusters.queries.offers import host_offers
+from clusters.queries.snapshots import kept_snapshot
 
 # What a manifest says of its cluster, and how. Anybody can write one.
 _LIKE: Mapping[str, type] = {
@@ -41,6 +46,9 @@ def request_like(
     places = tuple(hosts) or _known(like.get("hosts", ()))
     if taken.uploaded:
         like["version"] = _release_for(taken, places)
+    elif written := known_version(str(taken.etcd_version)):
+        # A snapshot taken before an upgrade has the upgrade's target in `create`.
+        like["version"] = str(written)
     stamp = row.key.rpartition("/")[2]
     return ClusterRequest(
         **{
@@ -50,8 +58,46 @@ def request_like(
             "accept": tuple(accept),
             "cluster_token": f"{name}-{stamp}"[:128],
             "snapshot": row.key,
+            "preferred_ports": _old_ports(row),
         }
     )
+
+
+def default_request(snapshot_id: UUID) -> ClusterRequest:
+    """What the new cluster gets if the user changes nothing."""
+    row = kept_snapshot(snapshot_id)
+    return request_like(row, row.cluster_name, (), ())
+
+
+def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
+    """The ports of the snapshot's cluster, if that was deleted."""
+    same_name = Cluster.objects.filter(name=row.cluster_name)
+    if row.cluster_uuid in map(str, same_name.values_list("pk", flat=True)):
+        return ()
+    pairs = row.manifest.get("ports") or _planned_ports(row)
+    if not isinstance(pairs, list) or not all(map(_is_port_pair, pairs)):
+        return ()
+    return tuple((client, peer) for client, peer in pairs)
+
+
+def _planned_ports(row: Snapshot) -> list[list[int]]:
+    """Older manifests have no ports; the operation that took the snapshot has."""
+    try:
+        operation_id = UUID(str(row.manifest.get("operation")))
+    except ValueError:
+        return []
+    operation = Operation.objects.filter(pk=operation_id).first()
+    if operation is None or not operation.plan:
+        return []
+    spec = ClusterSpec.from_json(operation.plan["spec"])
+    return [[member.client_port, member.peer_port] for member in spec.voters]
+
+
+def _is_port_pair(pair: object) -> bool:
+    match pair:
+        case [int(client), int(peer)]:
+            return all(FIRST_PORT <= port <= LAST_PORT for port in (client, peer))
+    return False
 
 
 def _release_for(taken: Manifest, hosts: Sequence[str]) -> str:

@@ -1,27 +1,72 @@
 """The form that restores a snapshot as a new cluster."""
 
+from collections.abc import Mapping
 from typing import Any
 from uuid import UUID
 
 from django.http import HttpRequest
+from django.utils.translation import gettext as _
 
 from clusters import actions, queries
-from clusters.core.errors import ConflictError, SpecError
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.option_changes import QUOTA
+from clusters.core.options import OPTIONS
+from clusters.core.request_fields import CLUSTER_FIELDS
+from clusters.core.restore_settings import RestoreSettings, raised_quota
+from clusters.core.text import say
+from clusters.forms import request_fields
 from clusters.models import Operation
+from clusters.queries.restoring_new import default_request
+from clusters.queries.texts import translate
 from clusters.web.answers import asker
+from clusters.web.option_form import PREFIX, WithOptions
+
+_PORTS = ("client_ports", "peer_ports")
+_FIELDS = ("name", "version", "size", *_PORTS)
+
+
+class RestoreForm(WithOptions):
+    """The name and settings of the new cluster."""
+
+    def __init__(self, values: Mapping[str, Any]) -> None:
+        super().__init__(values)
+        self.fields.update(request_fields({n: CLUSTER_FIELDS[n] for n in _FIELDS}))
+        self.fields["version"].help_text = _("The snapshot's etcd version or newer.")
+        for name in _PORTS:
+            self.fields[name].help_text = _(
+                "One per member, separated by commas. Default: those of the deleted "
+                "cluster if they are free, otherwise free ports."
+            )
+        self.describe()
+
+    def settings(self) -> RestoreSettings:
+        """An emptied option is removed; one that was not sent is inherited."""
+        values = self.cleaned_data
+        sent = {n: values[PREFIX + n] for n in OPTIONS if PREFIX + n in self.data}
+        options = {name: None if value == "" else value for name, value in sent.items()}
+        return RestoreSettings.from_values({**values, "options": options})
+
+    @property
+    def has_option_errors(self) -> bool:
+        return any(name.startswith(PREFIX) for name in self.errors)
 
 
 def fields(request: HttpRequest) -> tuple[str, ...]:
     """The fields whose problems this form shows itself, if it was the one sent."""
-    return () if request.POST.get("way") == "in_place" else ("name",)
+    return (*_FIELDS, *(PREFIX + n for n in OPTIONS)) if _was_sent(request) else ()
 
 
 def submit(request: HttpRequest, snapshot_id: UUID) -> Operation:
+    form = RestoreForm(request.POST)
+    if not form.is_valid():
+        text = say("Correct the marked fields.")
+        raise SpecError([Problem(field="", code="invalid", text=text)])
     return actions.restore_as_new(
         asker(request),
         snapshot_id,
-        request.POST.get("name", "").strip(),
+        form.cleaned_data["name"],
         accept=request.POST.getlist("accept"),
+        settings=form.settings(),
     )
 
 
@@ -30,8 +75,34 @@ def form_context(
     snapshot: queries.SnapshotRow,
     error: SpecError | ConflictError | None,
 ) -> dict[str, Any]:
-    typed = request.POST.get("name") if error else ""
-    return {"name": typed or _new_name(snapshot)}
+    """The form with the snapshot's defaults, or as it was sent with its problems."""
+    default = default_request(snapshot.id)
+    quota = raised_quota(default.options, snapshot.size)
+    options = {**default.options, **({QUOTA: quota} if quota else {})}
+    values: dict[str, Any] = {
+        "name": _new_name(snapshot),
+        "version": default.version,
+        "size": default.size,
+        **{PREFIX + name: str(value).lower() for name, value in options.items()},
+    }
+    context = {
+        "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
+        "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
+    }
+    if not _was_sent(request):
+        return {**context, "form": RestoreForm(values), "raised_quota": quota}
+    form = RestoreForm(values | request.POST.dict())
+    problems = error.problems if isinstance(error, SpecError) else ()
+    for problem in problems:
+        if problem.field in form.fields:
+            form.add_error(problem.field, translate(problem.text))
+    warnings = {problem.code: False for problem in problems if problem.can_accept}
+    warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
+    return {**context, "form": form, "warnings": list(warnings.items())}
+
+
+def _was_sent(request: HttpRequest) -> bool:
+    return request.method == "POST" and request.POST.get("way") != "in_place"
 
 
 def _new_name(snapshot: queries.SnapshotRow) -> str:

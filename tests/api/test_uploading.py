@@ -4,7 +4,7 @@ import gzip
 
 import pytest
 
-from clusters.models import Restriction, Snapshot
+from clusters.models import Cluster, Restriction, Snapshot
 from tests.samples import KEYS, REVISION, sample
 
 
@@ -46,3 +46,20 @@ def test_who_may_only_look_uploads_nothing(api, user):
     Restriction.objects.create(user=user)
     answer = api.post("/snapshots/", sample())
     assert (answer.status_code, answer.json()["code"]) == (403, "only_looks")
+
+
+def test_a_new_cluster_takes_a_version_size_ports_and_options(api, docker):
+    row = api.post("/snapshots/", sample("3.5")).json()
+    path = f"/snapshots/{row['id']}/restore/"
+    body = {
+        "version": "3.6.17",
+        "size": 1,
+        "client_ports": [14001],
+        "peer_ports": [14002],
+        "options": {"max_wals": 7, "log_level": None},
+    }
+    assert api.post(path, {"in_place": True, **body}).json()["errors"].keys() == {*body}
+    assert api.post(path, {"name": "back", **body}).status_code == 202
+    spec = Cluster.objects.get().to_spec()
+    assert (spec.version, spec.options) == ("3.6.17", {"max_wals": 7})
+    assert [(m.client_port, m.peer_port) for m in spec.members] == [(14001, 14002)]

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from clusters.models import Snapshot
+from clusters.models import Cluster, Snapshot
 from tests.samples import KEYS, REVISION, sample
 
 
@@ -43,3 +43,16 @@ def test_a_refusal_says_why(manage, tmp_path):
     assert done.err.startswith("file: This is no snapshot of etcd.")
     done = manage("upload_snapshot", str(tmp_path / "nothing"))
     assert (done.code, done.err[:18]) == (2, "file: Cannot read ")
+
+
+def test_a_new_cluster_takes_a_version_size_ports_and_options(manage, tmp_path, docker):
+    (tmp_path / "shop.db").write_bytes(sample("3.5"))
+    manage("upload_snapshot", str(tmp_path / "shop.db"))
+    flags = ["--version=3.6.17", "--size=1", "--client-port=14001", "--peer-port=14002"]
+    flags += ["--option=max-wals=7", "--option=log-level="]
+    refused = manage("restore_cluster", "shop", "--in-place", *flags)
+    assert (refused.code, "new cluster only" in refused.err) == (2, True)
+    assert manage("restore_cluster", "shop", "--as", "back", *flags).code == 0
+    spec = Cluster.objects.get().to_spec()
+    assert (spec.version, spec.options) == ("3.6.17", {"max_wals": 7})
+    assert [(m.client_port, m.peer_port) for m in spec.members] == [(14001, 14002)]

@@ -30,7 +30,7 @@ def test_it_leads_to_what_can_be_done_with_it(visitor, local):
     assert page.leads_to == f"/snapshots/{row.pk}/restore/"
     page = visitor.get(page.leads_to)
     assert page.root.id("id_name")["value"] == "shop"
-    assert "a release of etcd that can read the snapshot" in page.text
+    assert page.root.id("id_version")["value"].startswith("3.7.")
     assert "Uploaded on " in page.text
     assert "In place of" not in page.text
     visitor.post(f"/snapshots/{row.pk}/restore/", way="new", name="shop")
@@ -94,3 +94,32 @@ def test_who_may_only_look_is_not_offered_it(visitor, ann):
     Restriction.objects.create(user=ann)
     assert PATH not in visitor.get("/snapshots/").html
     assert visitor.get(PATH).status == 403
+
+
+def test_the_restore_form_raises_a_small_quota_visibly(visitor, docker):
+    path = visitor.post(PATH, name="", file=named(sample())).leads_to
+    row = Snapshot.objects.get()
+    row.size = row.manifest["size"] = 3 << 30
+    row.save()
+    page = visitor.get(path)
+    assert "the quota below is raised to 4.0" in page.text
+    quota = "options.quota_backend_bytes"
+    shown = page.root.id(f"id_{quota}")["value"]
+    refused = visitor.post(path, way="new", name="shop", **{quota: ""})
+    assert "fills the quota" in refused.notes(quota)
+    visitor.post(path, way="new", name="shop", **{quota: shown})
+    assert Operation.objects.get().cluster.options == {"quota_backend_bytes": 4 << 30}
+
+
+def test_an_error_in_the_restore_form_keeps_every_choice(visitor, docker):
+    path = visitor.post(PATH, name="", file=named(sample("3.5"))).leads_to
+    typed = {"name": "back", "version": "3.6.17", "size": "2", "client_ports": "x"}
+    page = visitor.post(path, way="new", accept="size_even", **typed)
+    assert "is not a port" in page.notes("client_ports")
+    assert {name: page.root.id(f"id_{name}")["value"] for name in typed} == typed
+    assert 'value="size_even" checked' in page.html
+    typed["client_ports"] = "14001-14002"
+    visitor.post(path, way="new", accept="size_even", **typed)
+    spec = Operation.objects.get().cluster.to_spec()
+    assert spec.version == "3.6.17"
+    assert [member.client_port for member in spec.members] == [14001, 14002]

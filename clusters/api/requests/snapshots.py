@@ -2,8 +2,22 @@
 
 from rest_framework import serializers
 
-from clusters.api.fields import Flag, StrictSerializer, Text, Texts, Whole
+from clusters.api.fields import (
+    Flag,
+    OptionValue,
+    StrictSerializer,
+    Text,
+    Texts,
+    Whole,
+    Wholes,
+)
 from clusters.api.requests.base import PageQuery
+from clusters.core.restore_settings import RestoreSettings
+
+_PORTS = (
+    "One per member of the new cluster. Default: those of the old cluster if it was "
+    "deleted and they are free, otherwise free ports."
+)
 
 
 class SnapshotListQuery(PageQuery):
@@ -21,6 +35,12 @@ class UploadQuery(StrictSerializer):
         default="",
         allow_blank=True,
         help_text="Name of the cluster that it is of. Default: uploaded.",
+    )
+    accept = serializers.ChoiceField(
+        choices=["member_database"],
+        required=False,
+        help_text="Take a member's database or data directory, although it may lack "
+        "the newest writes.",
     )
 
 
@@ -44,6 +64,24 @@ class RestoreBody(StrictSerializer):
         help_text="Hosts of the new cluster. Default: those of the old one, if they "
         "are there.",
     )
+    version = Text(
+        required=False,
+        allow_blank=True,
+        help_text="etcd version of the new cluster. Default: the one that wrote the "
+        "snapshot.",
+    )
+    size = Whole(
+        required=False,
+        help_text="Members of the new cluster. Default: as many as the old one had.",
+    )
+    client_ports = Wholes(required=False, help_text=_PORTS)
+    peer_ports = Wholes(required=False, help_text=_PORTS)
+    options = serializers.DictField(
+        child=OptionValue(allow_null=True),
+        required=False,
+        help_text="etcd options that differ from the old cluster's; null for etcd's "
+        "default.",
+    )
     accept = Texts(
         default=(),
         help_text="Codes of warnings about the new cluster to accept, such as "
@@ -64,6 +102,13 @@ class RestoreBody(StrictSerializer):
         help_text="Count on far above the old revisions, so that clients with a watch "
         "notice the restore. In place only.",
     )
+
+    def new_cluster_settings(self) -> RestoreSettings:
+        """SpecError if any is sent with `in_place`."""
+        settings = RestoreSettings.from_values(self.validated_data)
+        if self.validated_data["in_place"]:
+            settings.refuse_in_place()
+        return settings
 
 
 class UndoBody(StrictSerializer):

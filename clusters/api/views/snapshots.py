@@ -193,13 +193,16 @@ class Restore(ApiView):
         body.is_valid(raise_exception=True)
         how = body.validated_data
         asker = self.asker(idempotency_key(request))
+        settings = body.new_cluster_settings()
         if how["in_place"]:
             names = ("confirm", "raise_revision")
             chosen = {name: how[name] for name in names}
             return accepted(actions.restore_in_place(asker, snapshot_id, **chosen))
         chosen = {name: how[name] for name in ("hosts", "accept")}
         return accepted(
-            actions.restore_as_new(asker, snapshot_id, how["name"], **chosen)
+            actions.restore_as_new(
+                asker, snapshot_id, how["name"], settings=settings, **chosen
+            )
         )
 
 

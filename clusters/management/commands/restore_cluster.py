@@ -10,6 +10,7 @@ from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.management.asking import Exit
 from clusters.management.consent import typed
+from clusters.management.restore_settings import add_settings_arguments, settings_from
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.management.waiting import StartingCommand
 from clusters.models.operation import Via
@@ -61,16 +62,24 @@ class Command(StartingCommand):
             action="store_true",
             help=_("do not raise the revision, by which clients notice a restore"),
         )
+        add_settings_arguments(parser)
         super().add_arguments(parser)
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
+        settings = settings_from(given)
         if given.new_name:
             operation = actions.restore_as_new(
-                asker, found, given.new_name, hosts=given.host, accept=given.accept
+                asker,
+                found,
+                given.new_name,
+                hosts=given.host,
+                accept=given.accept,
+                settings=settings,
             )
             return self.answer(given, operation)
+        settings.refuse_in_place()
         question = _("Type %s to let it go back to this snapshot: ")
         name = queries.snapshot_row(found).cluster
         operation = actions.restore_in_place(

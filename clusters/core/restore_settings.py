@@ -1,0 +1,101 @@
+"""What a user can change when a snapshot is restored as a new cluster."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, fields, replace
+from typing import Any, Self
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.images import image_version
+from clusters.core.option_changes import QUOTA, Changes, Options, changed
+from clusters.core.options import OPTIONS, option_problems
+from clusters.core.releases import Version, known_version
+from clusters.core.request import ClusterRequest
+from clusters.core.sizes import in_unit, unit
+from clusters.core.snapshots import Manifest
+from clusters.core.space import DEFAULT_QUOTA
+from clusters.core.text import say
+from clusters.core.upgrades import image_of
+
+# The restore and the first start add some pages to the database.
+_QUOTA_MARGIN = 256 * 1024
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreSettings:
+    """Empty values keep the snapshot's defaults. An option set to None is removed."""
+
+    version: str = ""
+    size: int | None = None
+    client_ports: Sequence[int] = ()
+    peer_ports: Sequence[int] = ()
+    options: Changes = field(default_factory=dict)
+
+    @classmethod
+    def from_values(cls, values: Mapping[str, Any]) -> Self:
+        """Pick the settings out of a validated form or request body."""
+        return cls(**{f.name: values[f.name] for f in fields(cls) if f.name in values})
+
+    def apply(self, request: ClusterRequest) -> ClusterRequest:
+        """The request with these settings; SpecError for an unknown option."""
+        options = self.options
+        if unknown := {name: "" for name in options if name not in OPTIONS}:
+            raise SpecError(tuple(option_problems(unknown, None)))
+        version = self.version or request.version
+        return replace(
+            request,
+            version=version,
+            image=_image_for(request.image, version),
+            size=request.size if self.size is None else self.size,
+            client_ports=tuple(self.client_ports),
+            peer_ports=tuple(self.peer_ports),
+            options=changed(request.options, options),
+        )
+
+    def refuse_in_place(self) -> None:
+        """A restore in place would ignore them, so SpecError if any is set."""
+        text = say("This applies to a new cluster only, not to a restore in place.")
+        if names := [f.name for f in fields(self) if getattr(self, f.name)]:
+            raise SpecError(
+                [Problem(field=n, code="new_cluster_only", text=text) for n in names]
+            )
+
+
+UNCHANGED = RestoreSettings()
+
+
+def _image_for(image: str, version: str) -> str:
+    """A custom image whose tag names another version gets the tag of this one."""
+    wanted = known_version(version)
+    if wanted is None or image_version(image) == wanted:
+        return image
+    return image_of(image, str(wanted)) or image
+
+
+def raised_quota(options: Options, snapshot_size: int) -> int | None:
+    """A quota with room to grow; None if the one in `options` fits the snapshot."""
+    quota = options.get(QUOTA) or DEFAULT_QUOTA
+    if not isinstance(quota, int) or not 0 < quota < snapshot_size + _QUOTA_MARGIN:
+        return None
+    return max(1 << (snapshot_size * 5 // 4).bit_length(), OPTIONS[QUOTA].low)
+
+
+def snapshot_problems(request: ClusterRequest, taken: Manifest) -> Iterator[Problem]:
+    """Why the requested cluster could not read the snapshot, or not write after it."""
+    wanted, written = known_version(request.version), Version.parse(taken.etcd_version)
+    if wanted and written and wanted.line < written.line:
+        text = say(
+            "etcd {version} cannot read a snapshot of etcd {line}. Choose {line} or "
+            "newer.",
+            version=str(wanted),
+            line=".".join(map(str, written.line)),
+        )
+        yield Problem(field="version", code="snapshot_newer", text=text)
+    if quota := raised_quota(request.options, taken.size):
+        text = say(
+            "The snapshot has {size} {unit}, which fills the quota: etcd would refuse "
+            "all writes. Set the option quota_backend_bytes, for example to {quota}.",
+            size=in_unit(taken.size, taken.size),
+            unit=unit(taken.size),
+            quota=str(quota),
+        )
+        yield Problem(field=f"options.{QUOTA}", code="quota_below_data", text=text)

@@ -1,0 +1,52 @@
+"""The arguments of `restore-cluster` that define the new cluster."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.core.restore_settings import RestoreSettings
+from clusters.management.requests import options_from
+
+
+def add_settings_arguments(parser: CommandParser) -> None:
+    group = parser.add_argument_group(_("the new cluster (with --as)"))
+    group.add_argument(
+        "--version",
+        default="",
+        metavar="X.Y.Z",
+        help=_("etcd version (default: the one that wrote the snapshot)"),
+    )
+    group.add_argument(
+        "--size",
+        type=int,
+        metavar="N",
+        help=_("number of members (default: as in the old cluster)"),
+    )
+    for flag in ("--client-port", "--peer-port"):
+        group.add_argument(
+            flag,
+            type=int,
+            action="append",
+            default=[],
+            metavar="PORT",
+            help=_("one per member (default: as in the deleted cluster, if free)"),
+        )
+    group.add_argument(
+        "--option",
+        action="append",
+        default=[],
+        metavar="KEY=VALUE",
+        help=_("an etcd option to change; KEY= removes it (repeatable)"),
+    )
+
+
+def settings_from(given: Namespace) -> RestoreSettings:
+    options = options_from(given.option).items()
+    return RestoreSettings(
+        version=given.version,
+        size=given.size,
+        client_ports=given.client_port,
+        peer_ports=given.peer_port,
+        options={name: None if value == "" else value for name, value in options},
+    )
