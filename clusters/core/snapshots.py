@@ -20,6 +20,7 @@ KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
 FOLDER = "snapshots"
 # In a definition, in place of a key: the one that the same operation takes.
 OWN = "own"
+_MAX_SEQUENCE = 999_999
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)
 
 
@@ -33,6 +34,22 @@ class Copy(StrEnum):
     UNKNOWN = "unknown"
 
 
+class Reason(StrEnum):
+    """Why a snapshot was taken. It decides how long the snapshot is kept."""
+
+    MANUAL = "manual"
+    SCHEDULED = "scheduled"
+    BEFORE_CHANGE = "before_change"
+    BEFORE_RESTORE = "before_restore"
+    RECOVERY = "recovery"
+    BEFORE_DELETE = "before_delete"
+
+    @classmethod
+    def parse(cls, stored: object) -> "Reason":
+        """A missing or unknown reason counts as manual, which never expires."""
+        return next((reason for reason in cls if reason == stored), cls.MANUAL)
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Manifest:
     """A snapshot in numbers.
@@ -43,6 +60,7 @@ class Manifest:
     cluster like it; `operation` is the one that took it. `proof` says what came of the
     last trial, if there was one (core.proof). One that was `uploaded` says what its
     file does, and has the time of the upload; it is of no cluster of this panel.
+    `sequence` numbers the snapshots of a cluster that were taken in the same second.
     """
 
     cluster: str
@@ -67,13 +85,16 @@ class Manifest:
     pinned: bool = False
     proof: Mapping[str, Any] = field(default_factory=dict)
     uploaded: bool = False
+    reason: Reason = Reason.MANUAL
+    sequence: int = 0
     format: int = 1
 
     @property
     def key(self) -> str:
         """Where it lies: FOLDER/NAME."""
         stamp = self.taken_at.replace(":", "-")
-        return f"{self.cluster_uuid}/{stamp}-r{self.revision}"
+        suffix = f"-{self.sequence}" if self.sequence else ""
+        return f"{self.cluster_uuid}/{stamp}-r{self.revision}{suffix}"
 
     @property
     def is_proven(self) -> bool:
@@ -90,7 +111,7 @@ class Manifest:
         return self.has_quorum and Copy.OTHER not in self.members.values()
 
     def as_json(self) -> dict[str, Any]:
-        return asdict(self)
+        return asdict(self) | {"reason": str(self.reason)}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
@@ -102,6 +123,7 @@ class Manifest:
         }
         if not all(is_sound(known.get(name)) for name, is_sound in _SOUND.items()):
             raise ValueError("no manifest of a snapshot")
+        known["reason"] = Reason.parse(known.get("reason"))
         try:
             return cls(**known)
         except TypeError as error:
@@ -133,6 +155,7 @@ _SOUND: Mapping[str, Callable[[Any], bool]] = {
     "pinned": lambda v: isinstance(v, bool),
     # Not written before there was any.
     "uploaded": lambda v: v is None or isinstance(v, bool),
+    "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     # Not there before the first trial.
     "proof": lambda v: v is None or (isinstance(v, dict) and _is_proof(v)),
 }

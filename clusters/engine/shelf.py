@@ -1,13 +1,14 @@
 """The snapshots of the panel: the files, and the table that follows them."""
 
 from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from clusters.core.snapshots import Manifest
 from clusters.core.text import Text, say
 from clusters.engine.keeping import let_go
 from clusters.models import Cluster, Operation, Place, Snapshot
-from clusters.models.operation import ACTIVE, Kind
+from clusters.models.operation import ACTIVE
 from clusters.models.room import room_for
 from clusters.snapshots.folder import SnapshotFolder
 
@@ -42,11 +43,25 @@ class Shelf:
         pieces: Iterable[bytes],
         guard: Callable[[], None],
         complete: Callable[[Manifest], Manifest] = lambda taken: taken,
-    ) -> None:
-        """Keep a new one. It takes the place of one of the same second and revision, of
-        which the table must not speak any more."""
-        self.folder.save(taken, pieces, guard, complete)
-        Snapshot.objects.filter(key=taken.key).delete()
+    ) -> Manifest:
+        """Store a new snapshot, without checking the disk cap.
+
+        It never replaces another one, so use the key of the returned manifest.
+        """
+        numbered = replace(taken, sequence=self._next_sequence(taken))
+        return self.folder.save(numbered, pieces, guard, complete)
+
+    def _next_sequence(self, taken: Manifest) -> int:
+        """Rows count too: their files may be at a destination only."""
+        prefix = taken.key.rpartition("-r")[0] + "-r"
+        rows = Snapshot.objects.filter(key__startswith=prefix)
+        keys = self.folder.keys() | set(rows.values_list("key", flat=True))
+        suffixes = (
+            key.removeprefix(prefix).partition("-")[2]
+            for key in keys
+            if key.startswith(prefix)
+        )
+        return max((int(s) + 1 if s.isdecimal() else 1 for s in suffixes), default=0)
 
     def ask_for(self, key: str) -> Text | None:
         """Have one brought that is only at another place, and say how that goes; None
@@ -123,7 +138,7 @@ class Shelf:
         unfinished = self.folder.unfinished()
         if not unfinished:
             return
-        running = Operation.objects.filter(kind=Kind.SNAPSHOT, state__in=ACTIVE)
+        running = Operation.objects.filter(state__in=ACTIVE)
         busy = {str(pk) for pk in running.values_list("cluster", flat=True)}
         coming = Snapshot.objects.filter(wanted_here=True)
         busy |= set(coming.values_list("cluster_uuid", flat=True))

@@ -1,6 +1,7 @@
 """The index of all snapshots, so that they can be listed and found."""
 
 import uuid
+from datetime import datetime
 from typing import ClassVar, Self
 
 from django.db import models
@@ -71,7 +72,10 @@ class Snapshot(models.Model):
             key=key,
             cluster_uuid=manifest.cluster_uuid,
             cluster_name=manifest.cluster,
-            taken_at=parse_datetime(manifest.taken_at),
+            # The microseconds order snapshots that were taken in the same second.
+            taken_at=datetime.fromisoformat(manifest.taken_at).replace(
+                microsecond=manifest.sequence
+            ),
             revision=manifest.revision,
             size=manifest.size,
             manifest=manifest.as_json(),
