@@ -150,6 +150,18 @@ def s3_binary() -> Path:
     return require(found[-1] if found else None, "no S3 server", _up("s3"))
 
 
+def kube_apiserver() -> Path:
+    """Answer the API server of Kubernetes, to be started by the test that needs it."""
+    found = max((_bed() / "kubernetes").glob("*/bin/kube-apiserver"), default=None)
+    return require(found, "no kube-apiserver", _up("kubernetes"))
+
+
+def patroni_packages() -> Path:
+    """Answer the folder with Patroni and its dependencies, for Debian's Python."""
+    found = max((_bed() / "patroni").glob("*/patroni"), default=None)
+    return require(found, "no Patroni", _up("patroni")).parent
+
+
 def clock_library() -> Path:
     """Answer what puts the clock of the process ahead that loads it."""
     return require(_in_bed("lib/ahead.so"), "no clock that jumps", _up("clock"))
