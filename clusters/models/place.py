@@ -27,6 +27,10 @@ class Place(models.Model):
     is_encrypted = models.BooleanField(_("encrypted"), default=False)
     # A folder on the same file system as the panel's own snapshots.
     on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
+    # The server refused SHA-256 checksums on uploads, so every copy is read back.
+    rejects_checksums = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
     looked_at = models.DateTimeField(_("last checked"), null=True, editable=False)
     listed_at = models.DateTimeField(null=True, editable=False)
     code = models.CharField(max_length=40, blank=True, editable=False)
