@@ -19,6 +19,8 @@ x-panel: &panel
     ETCDPANEL_DATABASE_URL: postgres://etcdpanel:etcdpanel@postgres.etcdpanel:5432/etcdpanel
     ETCDPANEL_REDIS_URL: redis://redis.etcdpanel:6379/0
     ETCDPANEL_ETCD_IMAGE: ${ETCDPANEL_ETCD_IMAGE:-}
+    ETCDPANEL_DNS_IMAGE: ${ETCDPANEL_DNS_IMAGE:-}
+    ETCDPANEL_PUBLIC_DISCOVERY_URL: ${ETCDPANEL_PUBLIC_DISCOVERY_URL:-}
     ETCDPANEL_ETCD_RELEASES:  # as the shell has it, for an empty one has a meaning
     ETCDPANEL_ADMIN_PASSWORD: ${ETCDPANEL_ADMIN_PASSWORD:-}
     ETCDPANEL_LOG_LEVEL: ${ETCDPANEL_LOG_LEVEL:-}

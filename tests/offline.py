@@ -1,7 +1,27 @@
-"""What a panel of the tests gets in its environment, so that it stays on this machine.
+"""The environment that keeps a test panel on this machine.
 
-Whoever takes a person's own settings out of an environment puts these in
+A test that removes the user's own settings from an environment must add these
 (tests/test_offline.py).
 """
 
-OFFLINE = {"ETCDPANEL_ETCD_RELEASES": ""}
+# Nothing listens on this port. The test bed tags its images with it as their registry.
+CLOSED = "127.0.0.1:1"
+REPOSITORY = f"{CLOSED}/coreos/etcd"
+OFFLINE = {
+    "ETCDPANEL_ETCD_RELEASES": "",
+    "ETCDPANEL_ETCD_IMAGE": REPOSITORY,
+    "ETCDPANEL_DNS_IMAGE": f"{CLOSED}/coredns/coredns:1.15.0",
+    "ETCDPANEL_PUBLIC_DISCOVERY_URL": f"http://{CLOSED}",
+}
+# The public names, for processes that only render pages or use the simulated engine.
+SIMULATED = {
+    "ETCDPANEL_ETCD_IMAGE": "quay.io/coreos/etcd",
+    "ETCDPANEL_DNS_IMAGE": "coredns/coredns:1.15.0",
+    "ETCDPANEL_PUBLIC_DISCOVERY_URL": "https://discovery.etcd.io",
+}
+# For dockerd: a request to any registry outside loopback ends at the closed port.
+ENGINE_OFFLINE = {
+    "HTTP_PROXY": f"http://{CLOSED}",
+    "HTTPS_PROXY": f"http://{CLOSED}",
+    "NO_PROXY": "127.0.0.0/8",
+}

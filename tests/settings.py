@@ -14,7 +14,7 @@ if "ETCDPANEL_HOME" not in os.environ:
     os.environ["ETCDPANEL_HOME"] = tempfile.mkdtemp(prefix="etcdpanel-tests-")
     atexit.register(shutil.rmtree, os.environ["ETCDPANEL_HOME"], ignore_errors=True)
 
-from tests.offline import OFFLINE
+from tests.offline import OFFLINE, SIMULATED
 
 os.environ.update(OFFLINE)
 
@@ -31,6 +31,9 @@ if DATABASES["default"]["ENGINE"].endswith("sqlite3"):
     }
 CELERY_BROKER_URL = PANEL_REDIS_URL = "memory://"
 PANEL_MEMORY_SOCKET = os.environ.get("ETCDPANEL_TEST_WORLD", "")
+PANEL_ETCD_IMAGE = SIMULATED["ETCDPANEL_ETCD_IMAGE"]
+PANEL_DNS_IMAGE = SIMULATED["ETCDPANEL_DNS_IMAGE"]
+PANEL_PUBLIC_DISCOVERY_URL = SIMULATED["ETCDPANEL_PUBLIC_DISCOVERY_URL"]
 PANEL_BOOTSTRAP_SECONDS = 20
 PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
 _production.STATIC_ROOT.mkdir(exist_ok=True)  # whitenoise wants it

@@ -20,6 +20,11 @@ def test_no_release_of_etcd_is_fetched_from_the_internet():
     assert os.environ["ETCDPANEL_ETCD_RELEASES"] == ""
 
 
+def test_images_and_public_discovery_are_on_loopback():
+    for name in ("ETCD_IMAGE", "DNS_IMAGE", "PUBLIC_DISCOVERY_URL"):
+        assert re.match(r"(http://)?127\.0\.0\.1:", os.environ[f"ETCDPANEL_{name}"])
+
+
 def test_panels_that_tests_start_are_told_so(tmp_path):
     assert Panel(tmp_path, 1).environment.items() >= OFFLINE.items()
 

@@ -10,7 +10,7 @@ from urllib.parse import quote
 from django.conf import settings  # noqa: TID251 (the key that signs sessions)
 
 from etcdpanel.home import ROOT
-from tests.offline import OFFLINE
+from tests.offline import OFFLINE, SIMULATED
 from tests.ports import free_port
 from tests.up.panels import until
 
@@ -24,6 +24,7 @@ class Web:
         self.environment = {
             **{k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")},
             **OFFLINE,
+            **SIMULATED,  # it has no worker
             "ETCDPANEL_HOME": str(home),
             "ETCDPANEL_PORT": str(self.port),
             "ETCDPANEL_SECRET_KEY": settings.SECRET_KEY,

@@ -21,6 +21,7 @@ from tests.drivers.place import (
     put_by_etcdctl,
 )
 from tests.drivers.world import World
+from tests.offline import REPOSITORY
 
 PLACES = ("memory", "process-3.5", "process-newest", "docker-old", "docker-new")
 NEWEST = "3.7"
@@ -80,7 +81,7 @@ def of_containers(which: str, stack: ExitStack) -> Place:
     return Place(
         kind=HostKind.DOCKER,
         version="3.6.17",
-        image=f"{OFFICIAL}:v3.6.17",
+        image=f"{REPOSITORY}:v3.6.17",
         name_server=COREDNS,
         open=lambda: stack.enter_context(docker_driver(which)),
         write=put_by_etcdctl,

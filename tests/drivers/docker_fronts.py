@@ -12,12 +12,13 @@ from pathlib import Path
 
 from clusters.core.observed import HostFacts
 from clusters.drivers.docker import DockerDriver
+from tests.offline import REPOSITORY
 from tests.ports import free_port
 
 
 def facts_of(address: str, **settings) -> HostFacts:
     """What a driver of its own says of the engine at the address."""
-    driver = DockerDriver(address, **settings)
+    driver = DockerDriver(address, **{"repository": REPOSITORY, **settings})
     try:
         return driver.facts()
     finally:

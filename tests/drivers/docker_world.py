@@ -14,10 +14,10 @@ from clusters.core.names import LABEL
 from clusters.core.observed import InstanceSeen, MemberReport
 from clusters.drivers.base import Launch, Service
 from clusters.drivers.docker import DockerDriver
+from tests.offline import REPOSITORY
 from tests.parts import engine, network_of
 from tests.ports import free_ports
 
-REPOSITORY = "quay.io/coreos/etcd"
 PROBE = """
 import pickle, sys
 from clusters.etcd.client import probe
@@ -49,7 +49,7 @@ class TidyDriver(DockerDriver):
     """The driver under test, which notes the names of what it makes."""
 
     def __init__(self, url: str, **settings) -> None:
-        super().__init__(url, **settings)
+        super().__init__(url, **{"repository": REPOSITORY, **settings})
         self.made: set[str] = set()
         self.is_elsewhere = False
 

@@ -34,7 +34,7 @@ AS_NOBODY = """
 import json, os, sys
 from clusters.drivers.docker import DockerDriver
 def facts():
-    driver = DockerDriver(sys.argv[1])
+    driver = DockerDriver(sys.argv[1], repository="127.0.0.1:1/coreos/etcd")
     try:
         return driver.facts()
     finally:
@@ -91,7 +91,7 @@ def test_the_clock_of_an_engine_is_read_whatever_its_zone(said, ahead):
 
 
 def test_only_the_configured_repository_counts(world):
-    repository = f"{world.name}.example/mirror/etcd"
+    repository = f"127.0.0.1:1/{world.name}/etcd"
     for tag in ("v3.6.99", "v3.6.17", "v3.6.17-debug", "v9.9.9", "3.5.36", "stable"):
         world.raw.tag(f"{REPOSITORY}:v3.6.17", repository, tag)
         world.images.add(f"{repository}:{tag}")

@@ -7,12 +7,13 @@ import pytest
 from clusters.core.errors import Unavailable
 from clusters.drivers.docker import DockerDriver, connection
 from tests.drivers.docker_fronts import front
+from tests.offline import REPOSITORY
 from tests.parts import engine
 from tests.up.panels import NEVER
 
 
 def identity_of(which):
-    driver = DockerDriver(engine(which))
+    driver = DockerDriver(engine(which), repository=REPOSITORY)
     try:
         return driver.facts().engine_id
     finally:
@@ -21,7 +22,7 @@ def identity_of(which):
 
 @contextmanager
 def meant_for(which, url):
-    driver = DockerDriver(url, identity=identity_of(which))
+    driver = DockerDriver(url, identity=identity_of(which), repository=REPOSITORY)
     try:
         yield driver
     finally:

@@ -25,7 +25,7 @@ def world(request):
 @contextmanager
 def another_driver(world):
     """A second driver of the same engine, made now."""
-    driver = DockerDriver(world.url)
+    driver = DockerDriver(world.url, repository=REPOSITORY)
     try:
         yield driver
     finally:

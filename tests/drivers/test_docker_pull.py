@@ -12,6 +12,7 @@ from tests.drivers.docker_registry import (
     real_registry,
 )
 from tests.drivers.docker_world import docker_world
+from tests.offline import REPOSITORY
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.sampled(one_of=["world", "hasty"]), pytest.mark.siblings]
@@ -147,7 +148,7 @@ def test_what_does_not_exist_is_named_with_what_is_there(world):
         error = refusal(world, registry.reference)
     assert error.code == "image_not_found"
     assert registry.reference in str(error.text)
-    assert "quay.io/coreos/etcd:v3.6.17" in str(error.text)
+    assert f"{REPOSITORY}:v3.6.17" in str(error.text)
     assert error.advice
 
 

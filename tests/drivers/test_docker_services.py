@@ -221,4 +221,4 @@ def test_a_file_of_a_service_lies_in_a_folder_of_its_own(path):
 
 
 def docker_driver_of(world):
-    return closing(DockerDriver(world.url))
+    return closing(DockerDriver(world.url, repository=REPOSITORY))

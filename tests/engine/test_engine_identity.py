@@ -9,6 +9,7 @@ from clusters.models import Host
 from tests import builders, parts
 from tests.drivers.docker_fronts import front
 from tests.engine.conftest import ASKER
+from tests.offline import REPOSITORY
 from tests.up.panels import NEVER
 
 
@@ -17,6 +18,7 @@ def at(tmp_path, transactional_db):
     """A host whose members are on the old engine, and its address."""
     path = tmp_path / "docker.sock"
     host = builders.host_row(address=f"unix://{path}", looked_at=False)
+    Host.objects.update(image_repository=REPOSITORY)
     builders.cluster_row("a", host=host, members=1)
     yield path
     wiring._driver.cache_clear()

@@ -16,6 +16,7 @@ from clusters.models import Cluster, Host, Observation
 from tests import parts
 from tests.drivers.place import until
 from tests.engine.conftest import ASKER
+from tests.offline import REPOSITORY
 from tests.ports import free_ports
 from tests.scenarios.panels import engine_client, remove_containers, unique
 
@@ -129,7 +130,10 @@ def real(transactional_db, settings):
     settings.PANEL_BOOTSTRAP_SECONDS = 120
     name = unique("w")
     host = Host.objects.create(
-        name="docker", kind="docker", address=parts.engine("old")
+        name="docker",
+        kind="docker",
+        address=parts.engine("old"),
+        image_repository=REPOSITORY,
     )
     watch.observe_host(host)
     # The panel's own choice may be that of another panel beside this test.

@@ -11,6 +11,7 @@ from clusters.engine import checking, watch
 from clusters.models import Host, Installation
 from tests import parts
 from tests.engine.conftest import ASKER
+from tests.offline import REPOSITORY
 
 
 @pytest.fixture
@@ -40,7 +41,12 @@ def left(engine, name, transactional_db):
 
 
 def test_a_volume_that_was_left_on_an_engine_blocks_with_its_removal(left, name):
-    host = Host.objects.create(name="old", kind="docker", address=parts.engine("old"))
+    host = Host.objects.create(
+        name="old",
+        kind="docker",
+        address=parts.engine("old"),
+        image_repository=REPOSITORY,
+    )
     assert watch.observe_host(host).usable
     plan = queries.preview_cluster(ClusterRequest(name=name, size=1, hosts=("old",)))
     begun = actions.start_check(ASKER, plan.spec, ports_may_move=True)

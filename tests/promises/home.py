@@ -42,9 +42,6 @@ def panel_at(place: Path, **environment: str) -> Panel:
         free_port(),
         **Processes().environment(),
         ETCDPANEL_ADMIN_PASSWORD=PASSWORD,
-        ETCDPANEL_PUBLIC_DISCOVERY_URL="http://127.0.0.1:1",
-        ETCDPANEL_ETCD_IMAGE="127.0.0.1:1/etcd",
-        ETCDPANEL_DNS_IMAGE="127.0.0.1:1/coredns:none",
         **environment,
     )
 

@@ -24,6 +24,7 @@ import pytest
 
 from tests import parts
 from tests.faults.outside.own_engine import OwnEngine
+from tests.offline import REPOSITORY
 from tests.up.panels import until
 
 NETWORK, BRIDGE = "span", "span0"
@@ -64,7 +65,7 @@ class Machine(OwnEngine):
         client.close()
 
     def make_image(self, version: str) -> None:
-        """One with the programs of a release, under the name of the official image."""
+        """One with the programs of a release, in the repository of test panels."""
         packed = io.BytesIO()
         with tarfile.open(fileobj=packed, mode="w") as archive:
             for program in ("etcd", "etcdctl", "etcdutl"):
@@ -72,7 +73,7 @@ class Machine(OwnEngine):
                 archive.add(file, f"usr/local/bin/{program}")
         client = self.client()
         client.api.import_image_from_data(
-            packed.getvalue(), repository="quay.io/coreos/etcd", tag=f"v{version}"
+            packed.getvalue(), repository=REPOSITORY, tag=f"v{version}"
         )
         client.close()
 

@@ -4,6 +4,7 @@ writes."""
 import pytest
 
 from tests import parts
+from tests.offline import REPOSITORY
 from tests.scenarios.changing import ask, endpoints
 from tests.scenarios.panels import (
     engine_client,
@@ -14,7 +15,7 @@ from tests.up.panels import until
 from tests.writes import Writes
 
 OLD, NEW = (parts.etcd_dir(line).name for line in ("3.6", "3.7"))
-MIRROR = "mirror.test/etcd"
+MIRROR = "127.0.0.1:1/mirror/etcd"
 MIB = 1024**2
 
 
@@ -36,7 +37,7 @@ def mirrored(engine):
     a newer release."""
     names = {f"{MIRROR}:v{OLD}": OLD, f"{MIRROR}:stable": NEW}
     for name, version in names.items():
-        engine.images.get(f"quay.io/coreos/etcd:v{version}").tag(name)
+        engine.images.get(f"{REPOSITORY}:v{version}").tag(name)
     yield
     for name in names:
         engine.images.remove(name)

@@ -9,6 +9,7 @@ import pytest
 
 from tests.drivers.docker_registry import publish_image, real_registry
 from tests.drivers.docker_world import docker_world
+from tests.offline import REPOSITORY
 from tests.ports import free_port
 from tests.scenarios.browser import logged_in, opened
 from tests.scenarios.conftest import environment
@@ -226,7 +227,7 @@ def test_a_registry_that_is_away_is_named_with_the_images_there_are(driven, name
     assert progress["state"] == "failed", progress
     assert progress["code"] == "registry_unreachable"
     assert reference in progress["explanation"]
-    assert f"quay.io/coreos/etcd:v{VERSION}" in progress["explanation"]
+    assert f"{REPOSITORY}:v{VERSION}" in progress["explanation"]
     assert progress["advice"]
     assert left_of(name, reference) == []
 
@@ -237,5 +238,5 @@ def test_an_image_that_does_not_exist_is_named_with_those_that_do(driven, line, 
     assert progress["state"] == "failed", progress
     assert progress["code"] == "image_not_found"
     assert reference in progress["explanation"]
-    assert f"quay.io/coreos/etcd:v{VERSION}" in progress["explanation"]
+    assert f"{REPOSITORY}:v{VERSION}" in progress["explanation"]
     assert left_of(name, reference) == []

@@ -41,7 +41,7 @@ def begin(driven):
 @pytest.fixture
 def no_etcd():
     """An image whose tag says that it is one."""
-    client, name = engine_client(), "wrong.test/etcd"
+    client, name = engine_client(), "127.0.0.1:1/wrong/etcd"
     others = [i for i in client.images.list() if i.tags and "etcd" not in i.tags[0]]
     others[0].tag(name, f"v{NEW}")
     yield f"{name}:v{NEW}"

@@ -12,7 +12,7 @@ from etcdpanel import database, env, settings
 from etcdpanel.home import ROOT
 from etcdpanel.up.console import BAD_SETTING
 from tests import parts
-from tests.offline import OFFLINE
+from tests.offline import OFFLINE, SIMULATED
 
 PRODUCTION = {
     "ETCDPANEL_HTTPS": "True",
@@ -85,8 +85,12 @@ def test_celery_knows_every_setting_that_is_made_for_it():
     assert ours - known == set()
 
 
-def test_the_name_server_of_the_panel_is_the_one_that_is_tested():
-    assert settings.PANEL_DNS_IMAGE == parts.COREDNS
+def test_the_name_server_of_the_panel_is_the_one_that_is_tested(tmp_path):
+    defaults = manage(tmp_path, "diffsettings", **dict.fromkeys(SIMULATED, "")).stdout
+    for name, value in SIMULATED.items():
+        assert f"{name.removeprefix('ETCD')} = {value!r}" in defaults
+    assert SIMULATED["ETCDPANEL_DNS_IMAGE"] == parts.COREDNS
+    assert OFFLINE["ETCDPANEL_DNS_IMAGE"].endswith(f"/{parts.COREDNS}")
 
 
 def test_the_guide_to_production_names_the_variables_that_were_checked():

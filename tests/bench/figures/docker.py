@@ -19,6 +19,7 @@ from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.readiness import await_all
 from tests.bench.rest import Door
+from tests.offline import REPOSITORY
 from tests.ports import free_ports
 
 TARGET = 1.0
@@ -26,7 +27,7 @@ SIZE = 3
 NAMES = [f"etcd{number}" for number in range(1, SIZE + 1)]
 HEALTH_SECONDS = 0.1
 VERSION = "3.7.4"
-IMAGE = f"quay.io/coreos/etcd:v{VERSION}"
+IMAGE = f"{REPOSITORY}:v{VERSION}"
 TEMPLATE = "template"
 
 

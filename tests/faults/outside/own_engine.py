@@ -18,6 +18,7 @@ import psutil
 
 from tests import parts
 from tests.freezing import freeze
+from tests.offline import ENGINE_OFFLINE
 from tests.up.panels import until
 
 DOCKERD = "/usr/sbin/dockerd"
@@ -50,7 +51,11 @@ class OwnEngine:
         ]
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(
-                command, stdout=log, stderr=log, start_new_session=True
+                command,
+                env=os.environ | ENGINE_OFFLINE,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
             )
         until(self.answers, 120)
 

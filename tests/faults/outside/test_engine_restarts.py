@@ -10,6 +10,7 @@ from clusters.drivers.docker import DockerDriver
 from tests import parts
 from tests.faults.outside.borders import Borders
 from tests.faults.outside.own_engine import NAME, own_engine
+from tests.offline import REPOSITORY
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (
@@ -25,7 +26,7 @@ from tests.scenarios.panels import (
 from tests.up.panels import Panel, until
 
 VERSION = "3.6.17"
-IMAGE = f"quay.io/coreos/etcd:v{VERSION}"
+IMAGE = f"{REPOSITORY}:v{VERSION}"
 # A look at clusters comes every 5 s, and one at hosts every 10 s.
 SEEN_SECONDS = 90.0
 # A stopped engine takes its socket away, a killed one leaves it.
@@ -275,7 +276,7 @@ def test_an_engine_that_never_answers_holds_up_nobody_else(
 
 @pytest.mark.fault("F30")
 def test_a_silent_engine_makes_nobody_wait_again_and_again(engine, record_property):
-    driver = DockerDriver(engine.url, answer_seconds=4.0)
+    driver = DockerDriver(engine.url, answer_seconds=4.0, repository=REPOSITORY)
     try:
         driver.subnets()
         with engine.frozen():

@@ -7,11 +7,12 @@ import pytest
 
 from tests import parts
 from tests.faults.outside.things import engine, things_of
+from tests.offline import REPOSITORY
 from tests.scenarios.panels import containers_of, etcds_of, ports
 from tests.up.panels import until
 
 VERSION = "3.6.17"
-IMAGE = f"quay.io/coreos/etcd:v{VERSION}"
+IMAGE = f"{REPOSITORY}:v{VERSION}"
 LOCAL = parts.etcd_dir("3.7").name
 VERSIONS = {"docker": VERSION, "local": LOCAL}
 pytestmark = pytest.mark.siblings
@@ -118,7 +119,7 @@ def test_a_port_that_a_stranger_takes_meanwhile_is_named_and_a_retry_works(
 @pytest.fixture
 def moving_tag(name):
     """A tag of the test's own, which can be moved to another image."""
-    repository = f"etcdpanel-faults/{name}"
+    repository = f"127.0.0.1:1/faults/{name}"
 
     def move(image):
         with engine() as client:
@@ -148,7 +149,7 @@ def test_a_tag_that_moves_between_two_members_moves_no_member(
         operation = create(outside, name, **wanted)
         held.await_worker()
         until(lambda: len(images_of(name)) == 2)
-        moving_tag("quay.io/coreos/etcd:v3.5.36")
+        moving_tag(f"{REPOSITORY}:v3.5.36")
     outside.succeeded(operation)
     assert images_of(name) == [meant] * 3
     versions = {member["version"] for member in outside.members(name)}

@@ -10,8 +10,10 @@ up_coredns() {
   go_build "$source" "$bed/bin/coredns/$version" "coredns=$module"
   need engine-old
   coredns_image "$coredns_repository:$version" "$bed/bin/coredns/$version/coredns"
+  local offline=127.0.0.1:1/$coredns_repository:$version # as test panels name it
+  old_docker tag "$coredns_repository:$version" "$offline"
   need engine-new
-  copy_images "$coredns_repository:$version"
+  copy_images "$coredns_repository:$version" "$offline"
 }
 
 coredns_image() { # reference, program

@@ -16,7 +16,7 @@ up_engine_new() {
     rm -f "$run/new/docker.pid" # of a dead one; its number may be taken by now
     say "starting the new engine"
     # `ip netns exec` would mount /sys anew, and the engine would find no cgroups.
-    PATH=$new_programs:$PATH start_daemon engine-new \
+    PATH=$new_programs:$PATH start_daemon engine-new "${engine_offline[@]}" \
       nsenter --net="/var/run/netns/$new_netns" \
       "$new_programs/dockerd" --config-file "$run/new/daemon.json" \
       --host "$new_url" --pidfile "$run/new/docker.pid" \

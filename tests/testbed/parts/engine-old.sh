@@ -1,6 +1,8 @@
 # Debian's Docker Engine (20.10, API 1.41), on a socket and in folders of its own.
 
 old_url=unix://$run/old/docker.sock
+# A request to any registry outside loopback ends at a closed port (tests/offline.py).
+engine_offline=(env HTTP_PROXY=http://127.0.0.1:1 HTTPS_PROXY=http://127.0.0.1:1 NO_PROXY=127.0.0.0/8)
 
 up_engine_old() {
   need_packages docker.io iptables
@@ -9,7 +11,8 @@ up_engine_old() {
     echo '{}' >"$run/old/daemon.json"
     rm -f "$run/old/docker.pid" # of a dead one; its number may be taken by now
     say "starting the old engine"
-    start_daemon engine-old /usr/sbin/dockerd --config-file "$run/old/daemon.json" \
+    start_daemon engine-old "${engine_offline[@]}" \
+      /usr/sbin/dockerd --config-file "$run/old/daemon.json" \
       --host "$old_url" --pidfile "$run/old/docker.pid" \
       --exec-root "$run/old/exec" --data-root "$bed/engine-old"
   fi

@@ -2,6 +2,8 @@
 # same shape: nothing but the binaries (and what those load), no shell, no entry point.
 
 images_repository=quay.io/coreos/etcd
+# Test panels use this second name, so that they query no public registry.
+images_offline=127.0.0.1:1/coreos/etcd
 
 up_images() {
   need etcd
@@ -9,6 +11,7 @@ up_images() {
   local version
   for version in "${etcd_built[@]}" "$etcd_debian" "$etcd_python"; do
     etcd_image "$version" "$bed/bin/etcd/$version"
+    old_docker tag "$images_repository:v$version" "$images_offline:v$version"
   done
 }
 
@@ -47,7 +50,10 @@ libraries_of() { # binaries… -> the files they load, the loader too
   done | sort -u
 }
 
-etcd_references() { old_docker image ls --format '{{.Repository}}:{{.Tag}}' "$images_repository"; }
+etcd_references() {
+  old_docker image ls --format '{{.Repository}}:{{.Tag}}' \
+    --filter "reference=$images_repository" --filter "reference=$images_offline"
+}
 
 image_stamp() { # reference
   old_docker image inspect --format '{{index .Config.Labels "testbed.stamp"}}' "$1" 2>/dev/null || true
