@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol, Self
 
+from clusters.core.instance_config import InstanceConfig
 from clusters.core.login import Login
 from clusters.core.observed import (
     HostFacts,
@@ -268,6 +269,10 @@ class Driver(Protocol):
     def published_udp(self, name: str, port: int) -> str:
         """HOST:PORT at which the panel reaches a running service; empty when it does
         not run, or is out of reach."""
+        ...
+
+    def instance_config(self, instance_id: str) -> InstanceConfig:
+        """The settings that a member was created with; it need not run."""
         ...
 
     def holds_data(self, instance_id: str) -> bool:

@@ -8,6 +8,7 @@ from dataclasses import asdict, replace
 from typing import Any, Self
 
 from clusters.core.errors import BackendError
+from clusters.core.instance_config import InstanceConfig
 from clusters.core.login import Login
 from clusters.core.observed import (
     HostFacts,
@@ -95,6 +96,10 @@ class MemoryDriver:
 
     def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
         return tuple(ObjectSeen(**o) for o in self._ask("find_networks", installation))
+
+    def instance_config(self, instance_id: str) -> InstanceConfig:
+        config = self._ask("instance_config", instance_id)
+        return InstanceConfig(**{**config, "flags": tuple(config["flags"])})
 
     def holds_data(self, instance_id: str) -> bool:
         return bool(self._ask("holds_data", instance_id))

@@ -68,6 +68,9 @@ class Cluster(models.Model):
     )
     generation = models.PositiveIntegerField(_("generation"), default=1)
     old_data = models.JSONField(default=list, blank=True, editable=False)
+    # When running members were last adopted (`at`), the IDs of the adopted instances
+    # and volumes (`objects`), and core.outdated.Outdated.unidentified
+    adopted = models.JSONField(default=dict, blank=True, editable=False)
     replace_after = models.PositiveSmallIntegerField(
         _("replace lost members after (minutes)"),
         null=True,

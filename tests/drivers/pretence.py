@@ -18,6 +18,7 @@ LOOKING = frozenset(
         "find_instance",
         "find_all",
         "holds_data",
+        "instance_config",
         "find_volumes",
         "find_networks",
         "names_on_network",

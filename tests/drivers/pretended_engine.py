@@ -76,6 +76,15 @@ class Engine(Releases):
             if network.labels.get(mine) == installation
         ]
 
+    def instance_config(self, instance_id: str) -> dict[str, Any]:
+        instance = self.wanted(instance_id)
+        same = ("volume", "flags", "version", "network", "address")
+        return {name: getattr(instance, name) for name in same} | {
+            "bind_address": instance.ports[CLIENT][0],
+            "client_port": instance.ports[CLIENT][1],
+            "peer_port": instance.ports[PEER][1],
+        }
+
     def holds_data(self, instance_id: str) -> bool:
         volume = self.volumes.get(self.wanted(instance_id).volume)
         return volume is not None and volume.data is not None

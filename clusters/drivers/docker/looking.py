@@ -7,6 +7,7 @@ import docker.errors
 
 from clusters.core.container import DATA_DIR
 from clusters.core.images import split_reference
+from clusters.core.instance_config import InstanceConfig
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
@@ -26,6 +27,7 @@ from clusters.drivers.docker import (
     processors,
     seen,
 )
+from clusters.drivers.docker.config import config_of
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.pullable import Pullable
 from clusters.drivers.ports import taken_ports
@@ -107,6 +109,17 @@ class Looking(Asking):
         with self._engine.asking() as client:
             listed = client.networks(filters=_made_by(installation))
         return tuple(seen.network_seen(network) for network in listed)
+
+    def instance_config(self, instance_id: str) -> InstanceConfig:
+        with self._engine.asking() as client:
+            container = client.inspect_container(instance_id)
+            try:
+                image = client.inspect_image(  # type: ignore[no-untyped-call]
+                    container["Image"]
+                )
+            except docker.errors.NotFound:
+                image = {}
+        return config_of(container, image)
 
     def holds_data(self, instance_id: str) -> bool:
         with self._engine.asking() as client:

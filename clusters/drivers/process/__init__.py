@@ -15,6 +15,7 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.images import image_version
+from clusters.core.instance_config import InstanceConfig
 from clusters.core.lost import REPLACE
 from clusters.core.names import LABEL
 from clusters.core.observed import (
@@ -42,6 +43,7 @@ from clusters.drivers.base import (
 from clusters.drivers.ports import taken_ports
 from clusters.drivers.process import control, restoring
 from clusters.drivers.process.binaries import Binary, find_binaries, searched
+from clusters.drivers.process.config import config_of
 from clusters.drivers.process.folders import Folders
 from clusters.drivers.process.held import volume_at
 from clusters.drivers.process.logs import last_lines, log_flags, put_aside_output
@@ -292,6 +294,9 @@ class ProcessDriver(Uncontained, Asking):
         with refusals_told(self._root):
             put_aside_output(folder)
             control.start(folder, argv, _environment())
+
+    def instance_config(self, instance_id: str) -> InstanceConfig:
+        return config_of(self._by_id(instance_id)[1])
 
     def holds_data(self, instance_id: str) -> bool:
         _, card = self._by_id(instance_id)

@@ -1,0 +1,39 @@
+"""The settings that a member's container or process was created with."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from clusters.core.option_values import read_value
+from clusters.core.options import OPTIONS
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class InstanceConfig:
+    """Read back from the host, whether or not the member runs.
+
+    A process has a `version`; a container has `images`, the references of its image.
+    `labels` are the user's own.
+    """
+
+    volume: str
+    flags: tuple[str, ...]
+    bind_address: str
+    client_port: int
+    peer_port: int
+    version: str = ""
+    images: tuple[str, ...] = ()
+    network: str = ""
+    address: str = ""
+    memory: str = ""
+    cpus: str = ""
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def options(self) -> dict[str, str | int | bool]:
+        """The etcd options among its flags."""
+        values = dict(flag.partition("=")[::2] for flag in self.flags)
+        return {
+            name: read_value(option, values[option.flag])
+            for name, option in OPTIONS.items()
+            if option.flag in values
+        }

@@ -1,0 +1,37 @@
+"""Read a member's settings back from its container: the reverse of recipe.py."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from clusters.core.container import DATA_DIR
+from clusters.core.container_settings import is_reserved, tidy_memory
+from clusters.core.instance_config import InstanceConfig
+from clusters.core.spec import CLIENT_PORT, PEER_PORT
+
+
+def config_of(container: Mapping[str, Any], image: Mapping[str, Any]) -> InstanceConfig:
+    """From the engine's inspection of the container and of its image."""
+    host = container["HostConfig"]
+    client = host["PortBindings"][f"{CLIENT_PORT}/tcp"][0]
+    peer = host["PortBindings"][f"{PEER_PORT}/tcp"][0]
+    mounts = {mount["Destination"]: mount for mount in container["Mounts"]}
+    networks = container["NetworkSettings"].get("Networks") or {}
+    fixed = networks.get(host["NetworkMode"], {}).get("IPAMConfig") or {}
+    inherited = (image.get("Config") or {}).get("Labels") or {}
+    return InstanceConfig(
+        volume=mounts[DATA_DIR]["Name"],
+        flags=tuple(container["Config"]["Cmd"][1:]),
+        bind_address=client["HostIp"],
+        client_port=int(client["HostPort"]),
+        peer_port=int(peer["HostPort"]),
+        images=(*(image.get("RepoTags") or ()), *(image.get("RepoDigests") or ())),
+        network=host["NetworkMode"],
+        address=fixed.get("IPv4Address", ""),
+        memory=tidy_memory(str(host.get("Memory", 0))),
+        cpus=f"{host['NanoCpus'] / 10**9:g}" if host.get("NanoCpus") else "",
+        labels={
+            name: value
+            for name, value in container["Config"]["Labels"].items()
+            if not is_reserved(name) and inherited.get(name) != value
+        },
+    )

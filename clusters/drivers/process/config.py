@@ -1,0 +1,19 @@
+"""Read a member's settings back from its `launch.json`."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from clusters.core.instance_config import InstanceConfig
+
+
+def config_of(launch: Mapping[str, Any]) -> InstanceConfig:
+    flags = dict(flag.partition("=")[::2] for flag in launch["flags"])
+    address, _, client_port = flags["--listen-client-urls"].rpartition(":")
+    return InstanceConfig(
+        volume=launch["volume"],
+        flags=tuple(launch["flags"]),
+        bind_address=address.removeprefix("http://"),
+        client_port=int(client_port),
+        peer_port=int(flags["--listen-peer-urls"].rpartition(":")[2]),
+        version=launch["version"],
+    )
