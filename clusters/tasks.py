@@ -67,7 +67,8 @@ def watch_snapshots() -> None:
 @shared_task
 def visit_place(place_id: int) -> None:
     """Copy snapshots to one place, and bring back what is needed."""
-    places.visit(place_id, wiring.shelf(), shutdown.is_asked)
+    if wiring.shelf().is_usable():
+        places.visit(place_id, wiring.shelf(), shutdown.is_asked)
 
 
 def _look_at_snapshots() -> None:
@@ -142,6 +143,8 @@ def reconcile(is_asked_to_end: Callable[[], bool]) -> int:
     watch_stores.look_at_all()
     _look_at_snapshots()
     for place_id in places.due():
+        if not wiring.shelf().is_usable():
+            break
         places.visit(place_id, wiring.shelf(), lambda: is_asked_to_end() or has_work())
     return advanced
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from django.db import transaction
+from django.utils import timezone
 
 from clusters.actions.asking import Asker, authorise
 from clusters.actions.finding import find_cluster
@@ -35,6 +36,7 @@ def change_schedule(
         rows.filter(cluster=cluster).delete()
         return
     rule = {"hourly": found.hourly, "daily": found.daily, "weekly": found.weekly}
-    wanted = {"hours": found.hours, **rule}
+    saved = {"version": timezone.now().timestamp(), "is_stale": False}
+    wanted = {"hours": found.hours, **rule, **saved}
     rows.update_or_create(cluster=cluster, defaults=wanted)
     transaction.on_commit(ring_snapshots)

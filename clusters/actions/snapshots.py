@@ -15,12 +15,14 @@ from clusters.actions.asking import Asker, active_operation, authorise, once
 from clusters.actions.finding import find_cluster
 from clusters.actions.giving_way import start_instead
 from clusters.actions.ringing import ring_snapshots
-from clusters.core.errors import NotFoundError, PanelError
-from clusters.core.snapshots import file_of
+from clusters.core.errors import ConflictError, NotFoundError, PanelError
+from clusters.core.snapshots import FOLDER, file_of
 from clusters.core.text import say
 from clusters.models import Operation, Snapshot
+from clusters.models.folder_identity import adopt_folder
 from clusters.models.operation import COPYING, Kind
 from clusters.models.roles import only_looks
+from clusters.models.room import keys_in_use
 from clusters.queries.snapshots import kept_snapshot
 
 
@@ -58,7 +60,22 @@ def pin_snapshot(asker: Asker, snapshot_id: uuid.UUID, *, pinned: bool) -> Snaps
 def delete_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> Snapshot:
     """Its files are gone in a moment, and nothing brings them back."""
     authorise(asker)
+    if kept_snapshot(snapshot_id).key in keys_in_use():
+        raise ConflictError(
+            say("An operation in progress uses this snapshot."),
+            code="snapshot_in_use",
+            advice=say("Wait until it has ended, or cancel it."),
+        )
     return _change(snapshot_id, deleted_at=Now())
+
+
+def adopt_snapshot_folder(asker: Asker) -> Path:
+    """Make this process's snapshot folder the panel's. No file is deleted."""
+    authorise(asker)
+    root = Path(settings.PANEL_HOME) / FOLDER
+    adopt_folder(root)
+    transaction.on_commit(ring_snapshots)
+    return root
 
 
 def open_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> SnapshotFile:

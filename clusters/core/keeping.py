@@ -1,17 +1,23 @@
-"""Which snapshots are kept: many of today, few of last month.
+"""Retention: which snapshots expire, when, and which the disk cap may delete.
 
-As backup tools do it: of each of the last so many hours that have any, the newest one;
-the same by days and by weeks. One that stands for its day stood for its hour before, so
-what is kept today is what the rule will want next week.
+Only scheduled snapshots are thinned: the newest of each of the last N hours, days and
+weeks that have any is kept. All times are seconds since 1970, UTC.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
+from itertools import pairwise
+
+from clusters.core.snapshots import Reason
 
 _HOUR = 3600
 _DAY = 24 * _HOUR
 # 1970 began on a Thursday, weeks begin on a Monday.
 _THURSDAY = 3 * _DAY
+# Seven days are promised from the end of the change; the snapshot precedes its start.
+SAFETY_SECONDS = 8 * _DAY
+KEY_DROP_SECONDS = 30 * _DAY
+_SAFETY = (Reason.BEFORE_CHANGE, Reason.BEFORE_RESTORE, Reason.RECOVERY)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -22,56 +28,168 @@ class Rule:
     daily: int = 7
     weekly: int = 4
 
+    @property
+    def periods(self) -> tuple[tuple[int, int], ...]:
+        """The length of each period in seconds, and how many of them are covered."""
+        return ((_HOUR, self.hourly), (_DAY, self.daily), (7 * _DAY, self.weekly))
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Taken:
-    """One snapshot of a cluster; `at` is in seconds since 1970, UTC."""
+    """One snapshot of a cluster; `size` is what it occupies on the panel's disk."""
 
     key: str
-    at: int
+    at: float
+    reason: Reason = Reason.MANUAL
     size: int = 0
+    keys: int = 0
+    keys_dropped_at: float = 0
     pinned: bool = False
     proven: bool = False
+    in_use: bool = False
 
 
-def dropped(taken: Collection[Taken], rule: Rule) -> tuple[Taken, ...]:
-    """Those that may go, the oldest first: never the newest, nor the newest that was
-    proven, nor a pinned one."""
-    newest_first = sorted(taken, key=lambda one: (one.at, one.key), reverse=True)
-    wanted = {one.key for one in newest_first[:1]}
-    wanted |= {one.key for one in [one for one in newest_first if one.proven][:1]}
-    for seconds, count in ((_HOUR, rule.hourly), (_DAY, rule.daily)):
-        wanted |= _newest_of_each(newest_first, seconds, count)
-    wanted |= _newest_of_each(newest_first, 7 * _DAY, rule.weekly, _THURSDAY)
-    stay = wanted | {one.key for one in taken if one.pinned}
-    return tuple(one for one in reversed(newest_first) if one.key not in stay)
+def key_drops(taken: Collection[Taken]) -> dict[str, float]:
+    """Snapshots whose successor lost a third of the keys or more, and when that was."""
+    found = {
+        older.key: newer.at
+        for newer, older in pairwise(_newest_first(taken))
+        if older.keys and 3 * newer.keys <= 2 * older.keys
+    }
+    return found | {o.key: o.keys_dropped_at for o in taken if o.keys_dropped_at}
 
 
-def surplus(clusters: Mapping[str, Collection[Taken]], most: int) -> tuple[Taken, ...]:
-    """The oldest of all clusters that must go for the rest to have `most` bytes.
-
-    What `dropped` never names stays, also when that is too large.
-    """
-    size = sum(one.size for taken in clusters.values() for one in taken)
-    may_go = [
+def dropped(taken: Collection[Taken], rule: Rule, now: float) -> tuple[Taken, ...]:
+    """The snapshots of one cluster that have expired, oldest first."""
+    kept = _protected(taken)
+    for seconds, count in rule.periods:
+        kept |= set(_newest_per_period(taken, seconds)[:count])
+    earliest = _earliest_expiry(taken)
+    return tuple(
         one
-        for taken in clusters.values()
-        for one in dropped(taken, Rule(hourly=0, daily=0, weekly=0))
+        for one in reversed(_newest_first(taken))
+        if one.key in earliest and earliest[one.key] <= now and one.key not in kept
+    )
+
+
+def expiry(
+    taken: Collection[Taken], rule: Rule, hours: int, now: float
+) -> dict[str, float]:
+    """When snapshots expire if one is taken every `hours`; permanent ones are left out.
+
+    The newest one, the newest tested one and those in use stay beyond that time.
+    """
+    times = {key: max(at, now) for key, at in _earliest_expiry(taken).items()}
+    scheduled = _scheduled(taken)
+    if not scheduled:
+        return times
+    interval = hours * _HOUR
+    due = max(now, max(one.at for one in taken) + interval)
+    ends = [(scheduled[0].key, due)]
+    for seconds, count in rule.periods:
+        is_open = _period(due, seconds) == _period(scheduled[0].at, seconds)
+        for rank, key in enumerate(_newest_per_period(taken, seconds)[:count]):
+            # The next snapshot replaces the newest one, or begins a new period.
+            left = (count - rank if rank else 0) if is_open else count - rank - 1
+            ends.append((key, _after_periods(due, interval, seconds, left)))
+    for key, end in ends:
+        if key in times:
+            times[key] = max(times[key], end)
+    return times
+
+
+def expendable(taken: Collection[Taken], now: float) -> list[Taken]:
+    """The snapshots of one cluster that the disk cap may delete, oldest first.
+
+    Of those before a drop in keys it spares the latest and the fullest, so a cluster
+    whose key count fluctuates cannot fill the cap for all others.
+    """
+    kept, drops = _protected(taken), key_drops(taken)
+    before_drop = [
+        one
+        for one in _scheduled(taken)
+        if one.key in drops and now < drops[one.key] + KEY_DROP_SECONDS
     ]
+    if before_drop:
+        kept |= {before_drop[0].key, max(before_drop, key=lambda one: one.keys).key}
+    return [o for o in reversed(_scheduled(taken)) if o.size and o.key not in kept]
+
+
+def surplus(
+    clusters: Mapping[str, Collection[Taken]],
+    most: int,
+    now: float,
+    exempt: Collection[str] = (),
+) -> tuple[Taken, ...]:
+    """What the cap of `most` bytes deletes: always the oldest of the largest user.
+
+    If the cap cannot be met anyway, clusters within an equal share of it lose nothing.
+    """
+    used = {cluster: total_size(taken) for cluster, taken in clusters.items()}
+    excess = sum(used.values()) - most
+    if excess <= 0:
+        return ()
+    queues = {c: expendable(clusters[c], now) for c in clusters if c not in exempt}
+    is_reachable = sum(map(total_size, queues.values())) >= excess
+    share = 0 if is_reachable else most // len(used)
     going = []
-    for one in sorted(may_go, key=lambda one: (one.at, one.key)):
-        if size <= most:
-            break
-        going.append(one)
-        size -= one.size
+    while excess > 0 and (
+        users := [c for c in queues if queues[c] and used[c] > share]
+    ):
+        largest = max(users, key=lambda cluster: (used[cluster], cluster))
+        going.append(queues[largest].pop(0))
+        used[largest] -= going[-1].size
+        excess -= going[-1].size
     return tuple(going)
 
 
-def _newest_of_each(
-    newest_first: Collection[Taken], seconds: int, count: int, offset: int = 0
-) -> set[str]:
-    """One for each of the last `count` spans of time that have any."""
-    spans: dict[int, str] = {}
-    for one in newest_first:
-        spans.setdefault((one.at + offset) // seconds, one.key)
-    return set(list(spans.values())[:count])
+def total_size(taken: Iterable[Taken]) -> int:
+    return sum(one.size for one in taken)
+
+
+def _protected(taken: Collection[Taken]) -> set[str]:
+    """What neither retention nor the cap deletes, whatever its age."""
+    ordered = _newest_first(taken)
+    proven = [one for one in ordered if one.proven]
+    held = [one for one in taken if one.pinned or one.in_use]
+    return {o.key for o in (*ordered[:1], *_scheduled(taken)[:1], *proven[:1], *held)}
+
+
+def _earliest_expiry(taken: Collection[Taken]) -> dict[str, float]:
+    """For each snapshot that can expire, the time before which it does not."""
+    drops = key_drops(taken)
+    return {
+        one.key: max(
+            one.at + SAFETY_SECONDS if one.reason in _SAFETY else 0,
+            drops[one.key] + KEY_DROP_SECONDS if one.key in drops else 0,
+        )
+        for one in taken
+        if one.reason in (Reason.SCHEDULED, *_SAFETY) and not one.pinned
+    }
+
+
+def _newest_first(taken: Iterable[Taken]) -> list[Taken]:
+    return sorted(taken, key=lambda one: (one.at, one.key), reverse=True)
+
+
+def _scheduled(taken: Iterable[Taken]) -> list[Taken]:
+    return _newest_first(one for one in taken if one.reason == Reason.SCHEDULED)
+
+
+def _period(at: float, seconds: int) -> int:
+    return int(at + _THURSDAY) // seconds
+
+
+def _newest_per_period(taken: Collection[Taken], seconds: int) -> list[str]:
+    periods: dict[int, str] = {}
+    for one in _scheduled(taken):
+        periods.setdefault(_period(one.at, seconds), one.key)
+    return list(periods.values())
+
+
+def _after_periods(due: float, interval: int, seconds: int, count: int) -> float:
+    """When the schedule has covered `count` more periods than the one of `due`."""
+    if interval >= seconds or not count:
+        return due + count * interval
+    start = (_period(due, seconds) + count) * seconds - _THURSDAY
+    return start + (due - start) % interval

@@ -20,6 +20,7 @@ KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
 FOLDER = "snapshots"
 # In a definition, in place of a key: the one that the same operation takes.
 OWN = "own"
+_MAX_TIME = 2**36
 _MAX_SEQUENCE = 999_999
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)
 
@@ -61,6 +62,8 @@ class Manifest:
     last trial, if there was one (core.proof). One that was `uploaded` says what its
     file does, and has the time of the upload; it is of no cluster of this panel.
     `sequence` numbers the snapshots of a cluster that were taken in the same second.
+    `keys_dropped_at` is when the next snapshot held far fewer keys, and
+    `schedule_version` when the schedule was last changed, in seconds since 1970.
     """
 
     cluster: str
@@ -87,6 +90,8 @@ class Manifest:
     uploaded: bool = False
     reason: Reason = Reason.MANUAL
     sequence: int = 0
+    keys_dropped_at: float = 0
+    schedule_version: float = 0
     format: int = 1
 
     @property
@@ -146,6 +151,10 @@ def _is_count(value: object) -> bool:
     return type(value) is int and value >= 0
 
 
+def _is_optional_time(value: object) -> bool:
+    return value is None or (isinstance(value, int | float) and 0 <= value < _MAX_TIME)
+
+
 # Anybody can put a file there; these are shown, compared and searched.
 _SOUND: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("revision", "compact_revision", "keys", "size"), _is_count),
@@ -156,6 +165,7 @@ _SOUND: Mapping[str, Callable[[Any], bool]] = {
     # Not written before there was any.
     "uploaded": lambda v: v is None or isinstance(v, bool),
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
+    **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     # Not there before the first trial.
     "proof": lambda v: v is None or (isinstance(v, dict) and _is_proof(v)),
 }
@@ -178,6 +188,18 @@ def like(spec: ClusterSpec) -> dict[str, Any]:
     if spec.bind_address != LOOPBACK:
         body["bind_address"] = spec.bind_address
     return body
+
+
+def reason_label(taken: Manifest) -> Text:
+    labels = {
+        Reason.MANUAL: say("manual"),
+        Reason.SCHEDULED: say("scheduled"),
+        Reason.BEFORE_CHANGE: say("before a change"),
+        Reason.BEFORE_RESTORE: say("before a restore"),
+        Reason.RECOVERY: say("for a recovery"),
+        Reason.BEFORE_DELETE: say("before deletion"),
+    }
+    return labels[taken.reason]
 
 
 def in_words(taken: Manifest) -> Text:

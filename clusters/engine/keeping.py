@@ -1,28 +1,66 @@
-"""Snapshots that the panel lets go by itself: by the rules, and for want of room."""
+"""Apply retention and the disk cap to the snapshot index."""
 
+from collections.abc import Collection
+
+from django.db import transaction
 from django.utils import timezone
 
 from clusters.core.keeping import dropped, surplus
-from clusters.models import PlaceCopy, Snapshot, SnapshotSchedule
-from clusters.models.room import kept_ones, size_of
+from clusters.core.snapshots import Reason
+from clusters.core.storage_warnings import CAPPED, FULL, SUSPENDED
+from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
+from clusters.models.room import Kept, Room, subject_to_cap
+
+_CAPPED_WARNING_SECONDS = 24 * 3600
 
 
-def let_go(most_bytes: int) -> int:
-    """Mark what no rule keeps, and the oldest as long as all have more than their room.
+def let_go(clusters: Kept, most_bytes: int) -> None:
+    """Mark expired snapshots as deleted, then those that exceed the cap.
 
-    Only those of clusters with a schedule go: others were all taken by somebody. Where
-    only the room is too small, a copy at another place stays.
+    The cap removes only the local file of a snapshot that a destination has too.
     """
-    clusters = kept_ones()
-    rules = {str(row.cluster_id): row.rule for row in SnapshotSchedule.objects.all()}
-    going = {o.key for c, rule in rules.items() for o in dropped(clusters[c], rule)}
-    stay = {c: [one for one in clusters[c] if one.key not in going] for c in rules}
-    others = size_of(clusters) - size_of({c: clusters[c] for c in rules})
-    crowded = {one.key for one in surplus(stay, most_bytes - others) if one.size}
-    safe = set(PlaceCopy.objects.values_list("snapshot__key", flat=True)) & crowded
+    now = timezone.now()
+    expired = {
+        one.key
+        for row in SnapshotSchedule.objects.filter(is_stale=False)
+        for one in dropped(clusters.get(str(row.pk), ()), row.rule, now.timestamp())
+    }
+    left = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
+    exempt = left.keys() - subject_to_cap()
+    over = {one.key for one in surplus(left, most_bytes, now.timestamp(), exempt)}
+    copies = PlaceCopy.objects.filter(snapshot__key__in=over)
+    copied = set(copies.values_list("snapshot__key", flat=True))
+    lost = over - copied
     rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
-    rows.filter(key__in=safe).update(is_here=False, is_settled=False)
-    going |= crowded - safe
-    return rows.filter(key__in=going).update(
-        deleted_at=timezone.now(), is_settled=False
-    )
+    rows.filter(key__in=copied).update(is_here=False, is_settled=False)
+    own = rows.exclude(copies__is_foreign=True)  # another panel decides on those
+    own.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
+    capped = [c for c in left if any(one.key in lost for one in left[c])]
+    _record_warnings(_without_room(Room(left, most_bytes)), capped)
+
+
+def _without_room(room: Room) -> list[str]:
+    clusters = Cluster.objects.filter(serves="")
+    return [
+        str(pk)
+        for pk, size in clusters.values_list("pk", "observation__facts__db_size")
+        if room.for_next(str(pk), Reason.SCHEDULED) < (size or 1)
+    ]
+
+
+@transaction.atomic
+def _record_warnings(full: Collection[str], capped: Collection[str]) -> None:
+    now = timezone.now().timestamp()
+    before = Installation.objects.select_for_update().get().snapshot_warnings
+    stale = [str(row.pk) for row in SnapshotSchedule.objects.filter(is_stale=True)]
+    warnings = {
+        code: {cluster: before.get(code, {}).get(cluster, now) for cluster in clusters}
+        for code, clusters in ((FULL, full), (SUSPENDED, stale))
+    }
+    warnings[CAPPED] = {
+        cluster: at
+        for cluster, at in before.get(CAPPED, {}).items()
+        if now - at < _CAPPED_WARNING_SECONDS
+    } | dict.fromkeys(capped, now)
+    if warnings != before:
+        Installation.objects.update(snapshot_warnings=warnings)

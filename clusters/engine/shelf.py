@@ -1,16 +1,25 @@
 """The snapshots of the panel: the files, and the table that follows them."""
 
+import logging
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.snapshots import Manifest
+from django.db import transaction
+
+from clusters.core.errors import BackendError
+from clusters.core.keeping import key_drops
+from clusters.core.snapshots import Manifest, Reason
 from clusters.core.text import Text, say
 from clusters.engine.keeping import let_go
-from clusters.models import Cluster, Operation, Place, Snapshot
+from clusters.engine.stale_schedules import mark_stale_schedules
+from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
+from clusters.models.folder_identity import require_folder
 from clusters.models.operation import ACTIVE
-from clusters.models.room import room_for
+from clusters.models.room import Kept, kept_ones, keys_in_use, room_for
 from clusters.snapshots.folder import SnapshotFolder
+
+log = logging.getLogger(__name__)
 
 
 class Shelf:
@@ -20,9 +29,18 @@ class Shelf:
         self.folder = folder
         self.most_bytes = most_bytes
 
-    def room_for(self, cluster_name: str) -> int:
+    def is_usable(self, *, writing: bool = True) -> bool:
+        """Whether this process has the panel's snapshot folder; logs why not."""
+        try:
+            require_folder(self.folder.root, writing=writing)
+        except BackendError as error:
+            log.warning("%s %s", error.text, error.advice)
+            return False
+        return True
+
+    def room_for(self, cluster_name: str, reason: Reason = Reason.SCHEDULED) -> int:
         """What the next one of a cluster may have of all that snapshots may have."""
-        return room_for(self.cluster_uuid(cluster_name), self.most_bytes)
+        return room_for(self.cluster_uuid(cluster_name), self.most_bytes, reason)
 
     def cluster_uuid(self, name: str) -> str:
         return str(Cluster.objects.values_list("pk", flat=True).get(name=name))
@@ -32,7 +50,8 @@ class Shelf:
 
         Nobody else writes for this cluster while it runs.
         """
-        self.folder.tidy(self.cluster_uuid(cluster_name))
+        require_folder(self.folder.root)
+        self._tidy(idle=self.cluster_uuid(cluster_name))
         self.index()
         row = Snapshot.objects.filter(manifest__operation=operation).first()
         return Manifest.from_json(row.manifest) if row else None
@@ -48,7 +67,13 @@ class Shelf:
 
         It never replaces another one, so use the key of the returned manifest.
         """
-        numbered = replace(taken, sequence=self._next_sequence(taken))
+        require_folder(self.folder.root)
+        schedule = SnapshotSchedule.objects.filter(cluster__name=taken.cluster).first()
+        numbered = replace(
+            taken,
+            sequence=self._next_sequence(taken),
+            schedule_version=schedule.version if schedule else 0,
+        )
         return self.folder.save(numbered, pieces, guard, complete)
 
     def _next_sequence(self, taken: Manifest) -> int:
@@ -66,6 +91,7 @@ class Shelf:
     def ask_for(self, key: str) -> Text | None:
         """Have one brought that is only at another place, and say how that goes; None
         when it is nowhere."""
+        require_folder(self.folder.root)
         away = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
         places = list(Place.objects.filter(copies__snapshot__in=away))
         if not places:
@@ -81,24 +107,58 @@ class Shelf:
 
     def note_proof(self, key: str, proof: Mapping[str, Any]) -> None:
         """Keep what came of a trial beside the snapshot, and in the table."""
-        self.folder.note_proof(key, proof)
-        if taken := self.folder.manifest(key):
-            row = Snapshot.of(key, taken)
-            rows = Snapshot.objects.filter(key=key)
-            rows.update(manifest=row.manifest, proven_at=row.proven_at)
+        self._change(key, proof=proof)
+
+    @transaction.atomic
+    def _change(self, key: str, **changes: Any) -> None:
+        """Update a manifest and its row; the row lock excludes other writers."""
+        rows = Snapshot.objects.filter(key=key)
+        row = rows.select_for_update().first()
+        self.folder.change(key, **changes)
+        if row is not None:
+            known = self.folder.manifest(key) or Manifest.from_json(row.manifest)
+            new = Snapshot.of(key, replace(known, **changes))
+            rows.update(manifest=new.manifest, proven_at=new.proven_at)
 
     def look(self) -> None:
-        """Do to the files what people have decided, and see what became of them."""
+        """Index the folder, apply retention, and carry out deletions and pins."""
+        if not self.is_usable(writing=False):
+            return
+        self.folder.arriving.tidy()
         self._tidy()
         self.index()
-        let_go(self.most_bytes)
+        self._settle()  # frees a full disk before anything is written
+        self._read_protections()
+        mark_stale_schedules(self.folder.root)
+        clusters = kept_ones()
+        self._record_key_drops(clusters)
+        let_go(clusters, self.most_bytes)
         self._settle()
+
+    def _read_protections(self) -> None:
+        """The manifest wins over a row, which may come from an older database."""
+        rows = Snapshot.objects.filter(is_here=True, is_settled=True, pinned=False)
+        for key, dropped_at in rows.values_list("key", "manifest__keys_dropped_at"):
+            found = self.folder.protections(key)
+            if "pinned" in found:
+                rows.filter(key=key).update(pinned=True)
+            if "pinned" in found or (found and not dropped_at):
+                self._change(key)
+
+    def _record_key_drops(self, clusters: Kept) -> None:
+        """The protection must outlast the later snapshot that revealed the drop."""
+        for taken in clusters.values():
+            drops = key_drops(taken)
+            for one in taken:
+                if one.key in drops and not one.keys_dropped_at:
+                    self._change(one.key, keys_dropped_at=drops[one.key])
 
     def index(self) -> None:
         """Let the table say what the folder has.
 
         The rows are read first: what is finished meanwhile is found, not forgotten.
         """
+        require_folder(self.folder.root, writing=False)
         rows = Snapshot.objects.order_by()
         known = dict(rows.values_list("key", "is_here"))
         there = self.folder.keys()
@@ -122,25 +182,34 @@ class Shelf:
         nowhere.delete()
 
     def _settle(self) -> None:
-        for row in Snapshot.objects.filter(is_settled=False):
-            same = Snapshot.objects.filter(pk=row.pk, pinned=row.pinned)
-            if row.deleted_at or not row.is_here:
+        """Deletions come first: writing a pin needs free space."""
+        pending = Snapshot.objects.filter(is_settled=False)
+        for row in sorted(pending, key=lambda row: row.deleted_at is None):
+            same = pending.filter(
+                pk=row.pk, pinned=row.pinned, deleted_at__isnull=not row.deleted_at
+            )
+            is_evicted = not (row.is_here or row.pinned) and row.copies.exists()
+            if row.deleted_at is None:
+                self._change(row.key, pinned=row.pinned)
+            if row.deleted_at is None and not is_evicted:
+                same.update(is_settled=True)
+            elif row.key not in keys_in_use():  # an operation may have just begun
                 self.folder.remove(row.key)
                 same.update(is_here=False, is_settled=True)
-                continue
-            self.folder.pin(row.key, pinned=row.pinned)
-            same.update(is_settled=True)
         self._miss(())
 
-    def _tidy(self) -> None:
-        """Where nobody writes, what has no name by now gets none any more."""
-        self.folder.arriving.tidy()
+    def _tidy(self, idle: str = "") -> None:
+        """Clean up partial files that no operation or download is writing.
+
+        Files are listed before their writers, so one that is begun meanwhile is safe.
+        `idle` is the cluster of the calling operation.
+        """
         unfinished = self.folder.unfinished()
         if not unfinished:
             return
         running = Operation.objects.filter(state__in=ACTIVE)
-        busy = {str(pk) for pk in running.values_list("cluster", flat=True)}
-        coming = Snapshot.objects.filter(wanted_here=True)
-        busy |= set(coming.values_list("cluster_uuid", flat=True))
-        for folder in unfinished - busy:
-            self.folder.tidy(folder)
+        busy = {str(pk) for pk in running.values_list("cluster", flat=True)} - {idle}
+        coming = Snapshot.objects.filter(wanted_here=True).values_list("key", flat=True)
+        for key in unfinished - set(coming):
+            if key.partition("/")[0] not in busy:
+                self.folder.tidy(key)

@@ -11,6 +11,14 @@ class Installation(models.Model):
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
     only = models.BooleanField(default=True, unique=True, editable=False)
+    # The ID in the snapshot folder's marker file, and HOST:PATH of who registered it.
+    snapshot_folder_id = models.CharField(max_length=100, default="", editable=False)
+    snapshot_folder_location = models.TextField(default="", editable=False)
+    # The last process that had another folder.
+    foreign_folder_location = models.TextField(default="", editable=False)
+    foreign_folder_seen_at = models.DateTimeField(null=True, editable=False)
+    # Cluster UUIDs by retention warning code, each with the time it was raised.
+    snapshot_warnings = models.JSONField(default=dict, editable=False)
 
     class Meta:
         verbose_name = _("panel identity")

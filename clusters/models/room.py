@@ -1,33 +1,82 @@
-"""What snapshots may still have of the disk."""
+"""The snapshots that retention decides on, and the room left under the disk cap."""
 
 from collections import defaultdict
+from collections.abc import Collection
 
-from clusters.core.keeping import Taken, surplus
+from django.db.models import Max, Q
+from django.utils import timezone
+
+from clusters.core.keeping import Taken, expendable, total_size
+from clusters.core.snapshots import Reason
+from clusters.models.cluster import Cluster
+from clusters.models.operation import ACTIVE, Kind, Operation, State
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
 
 Kept = dict[str, list[Taken]]
 
 
-def room_for(cluster_uuid: str, most_bytes: int) -> int:
-    """What a new one of a cluster may have, once all have gone that may go for it."""
-    clusters = kept_ones()
-    known = SnapshotSchedule.objects.values_list("cluster", flat=True)
-    scheduled = {str(pk): clusters[str(pk)] for pk in known}
-    left = size_of(clusters) - sum(one.size for one in surplus(scheduled, 0))
-    if cluster_uuid in scheduled:  # its newest one will not be the newest any more
-        newest = max(scheduled[cluster_uuid], key=lambda o: (o.at, o.key), default=None)
-        left -= newest.size if newest and not newest.pinned else 0
-    return most_bytes - left
+class Room:
+    """What new snapshots may occupy once the cap has deleted all that it may."""
+
+    def __init__(self, clusters: Kept, most_bytes: int) -> None:
+        self._now = timezone.now().timestamp()
+        self._capped = {c: clusters[c] for c in subject_to_cap() & clusters.keys()}
+        used = sum(map(total_size, clusters.values()))
+        self._free = most_bytes - used + sum(map(self._spare, self._capped.values()))
+
+    def for_next(self, cluster_uuid: str, reason: Reason) -> int:
+        """A new scheduled snapshot may also displace its predecessor."""
+        taken = self._capped.get(cluster_uuid)
+        if not taken:
+            return self._free
+        last = max(taken, key=lambda one: one.at)
+        new = Taken(key="", at=last.at + 1, reason=reason, keys=last.keys)
+        return self._free + self._spare([*taken, new]) - self._spare(taken)
+
+    def _spare(self, taken: Collection[Taken]) -> int:
+        return total_size(expendable(taken, self._now))
+
+
+def room_for(cluster_uuid: str, most_bytes: int, reason: Reason = Reason.MANUAL) -> int:
+    """How many bytes the next snapshot of a cluster may have."""
+    return Room(kept_ones(), most_bytes).for_next(cluster_uuid, reason)
 
 
 def kept_ones() -> Kept:
-    """All that nobody has deleted, by cluster."""
+    """All snapshots that are not deleted, by cluster."""
+    rows = list(Snapshot.objects.filter(deleted_at=None))
+    in_use = keys_in_use()
     clusters: Kept = defaultdict(list)
-    for row in Snapshot.objects.filter(deleted_at=None).defer("manifest"):
-        clusters[row.cluster_uuid].append(row.as_taken())
+    for row in rows:
+        clusters[row.cluster_uuid].append(row.as_taken(in_use=row.key in in_use))
     return clusters
 
 
-def size_of(clusters: Kept) -> int:
-    return sum(one.size for taken in clusters.values() for one in taken)
+def keys_in_use() -> set[str]:
+    """Snapshots that an active operation reads or has taken."""
+    active = dict(
+        Operation.objects.filter(state__in=ACTIVE).values_list("pk", "request")
+    )
+    if not active:
+        return set()
+    read = [str(request.get("snapshot")) for request in active.values()]
+    used = Q(key__in=read) | Q(manifest__operation__in=[str(pk) for pk in active])
+    return set(Snapshot.objects.filter(used).values_list("key", flat=True))
+
+
+def subject_to_cap() -> set[str]:
+    """Clusters with a current schedule, and clusters that this panel deleted.
+
+    A cluster that the database merely does not know may still be running.
+    """
+    current = SnapshotSchedule.objects.filter(is_stale=False)
+    alive = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
+    deletes = Operation.objects.filter(kind=Kind.DELETE, state=State.SUCCEEDED)
+    deleted_at = dict(deletes.values_list("cluster_name").annotate(Max("finished_at")))
+    owners = Snapshot.objects.values_list("cluster_uuid", "cluster_name")
+    return {str(pk) for pk in current.values_list("cluster", flat=True)} | {
+        cluster
+        for cluster, name, newest in owners.annotate(Max("taken_at"))
+        if cluster not in alive and deleted_at.get(name) and newest <= deleted_at[name]
+    }

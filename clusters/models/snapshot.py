@@ -9,7 +9,7 @@ from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.keeping import Taken
-from clusters.core.snapshots import Manifest
+from clusters.core.snapshots import Manifest, Reason
 
 # So that one place and name always has one ID, also when the database is a new one.
 _NAMES = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
@@ -50,12 +50,15 @@ class Snapshot(models.Model):
     def __str__(self) -> str:
         return self.key
 
-    def as_taken(self) -> Taken:
+    def as_taken(self, *, in_use: bool = False) -> Taken:
         """What the rule must know of it."""
-        at = int(self.taken_at.timestamp())
         return Taken(
             key=self.key,
-            at=at,
+            at=self.taken_at.timestamp(),
+            reason=Reason.parse(self.manifest.get("reason")),
+            keys=self.manifest.get("keys", 0),
+            keys_dropped_at=self.manifest.get("keys_dropped_at", 0),
+            in_use=in_use,
             size=self.size if self.is_here else 0,
             pinned=self.pinned,
             proven=self.proven_at is not None,

@@ -23,6 +23,10 @@ class SnapshotSchedule(models.Model):
     hourly = models.PositiveSmallIntegerField(_("hours kept"), default=Rule().hourly)
     daily = models.PositiveSmallIntegerField(_("days kept"), default=Rule().daily)
     weekly = models.PositiveSmallIntegerField(_("weeks kept"), default=Rule().weekly)
+    # When a user last saved it, in seconds since 1970. The snapshot folder records it
+    # too, which reveals a database that was restored from an older backup.
+    version = models.FloatField(default=0, editable=False)
+    is_stale = models.BooleanField(default=False, editable=False)
 
     class Meta:
         ordering: ClassVar = ["cluster"]

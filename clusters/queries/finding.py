@@ -5,7 +5,7 @@ import uuid
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
-from clusters.models import Operation, Snapshot
+from clusters.models import Cluster, Operation, Snapshot
 
 _BEGINNING = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
@@ -38,8 +38,7 @@ def find_snapshot(written: str, *, by_cluster: bool = True) -> uuid.UUID:
     rows = kept.filter(pk__startswith=written.lower()) if begins else kept.none()
     found = list(rows.values_list("pk", flat=True)[:2])
     if not found and by_cluster:
-        named = kept.filter(cluster_name=written).order_by("-taken_at", "-pk")
-        found = list(named.values_list("pk", flat=True)[:1])
+        found = _newest_snapshot(written)
     if len(found) == 1:
         return found[0]
     text = say("There is no snapshot {id}.", id=written)
@@ -47,6 +46,24 @@ def find_snapshot(written: str, *, by_cluster: bool = True) -> uuid.UUID:
         text = say("Several snapshots begin with {id}. Give more of it.", id=written)
     problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
     raise SpecError([problem])
+
+
+def _newest_snapshot(name: str) -> list[uuid.UUID]:
+    """The name of an existing cluster never stands for another cluster's snapshot."""
+    named = Snapshot.objects.filter(deleted_at=None, cluster_name=name)
+    named = named.order_by("-taken_at", "-pk")
+    cluster = Cluster.objects.filter(name=name).first()
+    own = named.filter(cluster_uuid=str(cluster.pk)) if cluster else named
+    found = list(own.values_list("pk", flat=True)[:1])
+    if not found and (other := named.first()):
+        text = say(
+            "The cluster {name} has no snapshot yet. Snapshot {id} belongs to an "
+            "earlier cluster of that name; give its ID to use it.",
+            name=name,
+            id=str(other.pk)[:8],
+        )
+        raise SpecError([Problem(field="snapshot", code="no_such_snapshot", text=text)])
+    return found
 
 
 def _beginning_with(written: str) -> list[uuid.UUID]:

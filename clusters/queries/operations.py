@@ -8,6 +8,7 @@ from typing import Any
 from django.db.models import Q
 
 from clusters.core.errors import NotFoundError
+from clusters.core.plan import StepKind
 from clusters.core.plan.turns import Course
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
@@ -85,6 +86,7 @@ class OperationProgress(OperationRow):
     is_cancelling: bool
     can_cancel: bool
     can_retry: bool
+    can_skip_snapshot: bool
     is_pausing: bool
     can_pause: bool
     can_resume: bool
@@ -155,6 +157,7 @@ def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
         is_cancelling=bool(operation.cancel_requested_at) and not operation.is_over,
         can_cancel=_can_cancel(operation, course),
         can_retry=_can_retry(operation),
+        can_skip_snapshot=stopped_at_snapshot(operation) and _can_retry(operation),
         **_pause(operation, course),
         last_event=operation.last_event,
         cluster_exists=operation.cluster_id is not None,
@@ -205,6 +208,13 @@ def _pause(operation: Operation, course: Course) -> dict[str, Any]:
         "how_far": translate(rules.how_far(course)) if goes_on and course.turns else "",
         "latest_member": latest.member if latest and is_returnable else "",
     }
+
+
+def stopped_at_snapshot(operation: Operation) -> bool:
+    """Whether it ended because its safety snapshot failed or was cancelled."""
+    begun = operation.steps.filter(kind=StepKind.COPY_FIRST, started_at__isnull=False)
+    is_stopped = operation.is_over and operation.state != State.SUCCEEDED
+    return is_stopped and begun.exclude(state=StepState.SUCCEEDED).exists()
 
 
 def _can_retry(operation: Operation) -> bool:

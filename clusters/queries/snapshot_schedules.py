@@ -4,6 +4,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
+from django.utils import timezone
+
 from clusters.core.errors import Problem
 from clusters.core.keeping import Rule, dropped
 from clusters.core.text import say, say_count
@@ -83,7 +85,8 @@ def _wanted(changes: Mapping[str, int | None], name: str, now: int) -> int:
 def _going(name: str, rule: Rule) -> tuple[SnapshotRow, ...]:
     cluster = find_cluster(name)
     kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    keys = [one.key for one in dropped([row.as_taken() for row in kept], rule)]
+    taken = [row.as_taken() for row in kept]
+    keys = [one.key for one in dropped(taken, rule, timezone.now().timestamp())]
     return rows_of(kept.filter(key__in=keys))
 
 

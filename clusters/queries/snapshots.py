@@ -1,7 +1,7 @@
 """Snapshots as they are listed."""
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
@@ -19,11 +19,13 @@ from django.utils import timezone
 
 from clusters.core.errors import NotFoundError
 from clusters.core.proof import in_words
-from clusters.core.snapshots import Manifest, agreement, file_of
-from clusters.core.text import say
-from clusters.models import Cluster, Snapshot
+from clusters.core.snapshots import Manifest, agreement, file_of, reason_label
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.operation import FAILURES, Kind
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.texts import translate
+from clusters.queries.snapshot_expiry import expiry_times
+from clusters.queries.texts import stored, translate
 
 PAGE_SIZE = 50
 # One a day is proven, and it was taken within the hour before.
@@ -50,7 +52,12 @@ class SnapshotRow:
     agreement: str
     is_sound: bool
     pinned: bool
+    reason: str
+    reason_label: str
+    expires_at: datetime | None
+    before_key_drop: bool
     proof: str
+    proof_failed: bool
     proven_at: datetime | None
     sha256: str
     path: str
@@ -92,8 +99,7 @@ def snapshot_list(
         same = Q(taken_at=last.taken_at, pk__lt=last.pk)
         rows = rows.filter(Q(taken_at__lt=last.taken_at) | same)
     found = list(rows.order_by("-taken_at", "-pk")[: limit + 1])
-    alive = _alive()
-    page = tuple(_row(row, alive) for row in found[:limit])
+    page = _rows(found[:limit])
     return page, (page[-1].id if len(found) > limit else None)
 
 
@@ -156,14 +162,29 @@ def last_proof(cluster_uuid: str) -> ProofView | None:
     )
 
 
+def failed_test(cluster_uuid: str) -> str:
+    """Why the cluster's latest test restore failed; empty if it did not."""
+    failed = _failed_tests().filter(cluster=cluster_uuid).last()
+    if failed is None:
+        return ""
+    since = failed.created_at.replace(microsecond=0)
+    passed = _proven(cluster_uuid).filter(proven_at__gte=since)
+    return "" if passed.exists() else stored(failed.explanation)
+
+
+def _failed_tests() -> QuerySet[Operation]:
+    """Oldest first. A test that could not start its member leaves no other record."""
+    tests = Operation.objects.filter(kind=Kind.PROVE, state__in=FAILURES)
+    return tests.order_by("created_at")
+
+
 def snapshot_row(snapshot_id: uuid.UUID) -> SnapshotRow:
-    return _row(kept_snapshot(snapshot_id), _alive())
+    return _rows([kept_snapshot(snapshot_id)])[0]
 
 
 def rows_of(rows: QuerySet[Snapshot]) -> tuple[SnapshotRow, ...]:
     """As they are shown, newest first."""
-    alive = _alive()
-    return tuple(_row(row, alive) for row in rows.order_by("-taken_at", "-pk"))
+    return _rows(list(rows.order_by("-taken_at", "-pk")))
 
 
 def cluster_uuid(name: str) -> str:
@@ -194,13 +215,32 @@ def _alive() -> frozenset[str]:
     return frozenset(map(str, Cluster.objects.values_list("pk", flat=True)))
 
 
-def _row(row: Snapshot, alive: frozenset[str]) -> SnapshotRow:
+def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
+    if not rows:
+        return ()
+    alive = _alive()
+    expiry = expiry_times({row.cluster_uuid for row in rows} & alive)
+    tests = _failed_tests().filter(cluster_name__in={row.cluster_name for row in rows})
+    failed = {test.request.get("snapshot"): test for test in tests}
+    return tuple(_row(r, alive, expiry.get(r.key), failed.get(r.key)) for r in rows)
+
+
+def _row(
+    row: Snapshot,
+    alive: frozenset[str],
+    expires_at: datetime | None,
+    failed: Operation | None,
+) -> SnapshotRow:
     taken = Manifest.from_json(row.manifest)
+    proof = in_words(taken)
+    if failed and not taken.proof:
+        why = Text.from_json(failed.explanation)
+        proof = say("test restore failed: {why}", why=why)
     return SnapshotRow(
         id=str(row.pk),
         cluster=row.cluster_name,
         cluster_uuid=row.cluster_uuid,
-        taken_at=row.taken_at,
+        taken_at=row.taken_at.replace(microsecond=0),
         revision=row.revision,
         keys=taken.keys,
         size=row.size,
@@ -209,7 +249,12 @@ def _row(row: Snapshot, alive: frozenset[str]) -> SnapshotRow:
         agreement=translate(agreement(taken)),
         is_sound=taken.is_sound,
         pinned=row.pinned,
-        proof=translate(in_words(taken)),
+        reason=str(taken.reason),
+        reason_label=translate(reason_label(taken)),
+        expires_at=expires_at,
+        before_key_drop=bool(taken.keys_dropped_at),
+        proof=translate(proof),
+        proof_failed=bool(failed or taken.proof) and not taken.is_proven,
         proven_at=row.proven_at,
         sha256=taken.sha256,
         path=file_of(row.key),

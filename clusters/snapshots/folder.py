@@ -7,7 +7,7 @@ names, which they get last: a `.part` is not finished.
 import json
 import os
 import shutil
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -32,6 +32,10 @@ class SnapshotFolder:
     def __init__(self, root: Path) -> None:
         self._root = root
         self.arriving = Arriving(root)
+
+    @property
+    def root(self) -> Path:
+        return self._root
 
     def keys(self) -> frozenset[str]:
         """FOLDER/NAME of each that is whole, whoever has put it there."""
@@ -95,20 +99,19 @@ class SnapshotFolder:
             home.rename(folder)
             sync_folder(self._root)
 
-    def pin(self, key: str, *, pinned: bool) -> None:
-        """Write into its manifest whether it stays whatever the rule says."""
-        self._change(key, pinned=pinned)
+    def protections(self, key: str) -> set[str]:
+        """The manifest fields that are set and protect a snapshot from retention."""
+        stored = read_json(self._path(key, _CARD))
+        return {name for name in ("pinned", "keys_dropped_at") if stored.get(name)}
 
-    def note_proof(self, key: str, proof: Mapping[str, Any]) -> None:
-        """Write into its manifest what came of a trial."""
-        self._change(key, proof=proof)
-
-    def _change(self, key: str, **changes: Any) -> None:
+    def change(self, key: str, **changes: Any) -> None:
+        """Update fields of a manifest. The caller excludes other writers."""
         found = self.manifest(key)
         if found is None or replace(found, **changes) == found:
             return
         card = self._path(key, _CARD)
-        part = _part(card)
+        # Not a `.part`: cleanup would rename that while it is half written.
+        part = card.with_name(f".{card.name}.new")
         with refusals_told(self._root):
             _write_card(part, replace(found, **changes))
             part.rename(card)
@@ -126,26 +129,33 @@ class SnapshotFolder:
         for whole in (self.data(key), self._path(key, _CARD)):
             _part(whole).unlink(missing_ok=True)
 
-    def tidy(self, folder: str) -> None:
-        """End what a killed worker has begun in a folder in which nobody writes.
+    def tidy(self, key: str) -> None:
+        """Finish or drop what a killed worker left of a snapshot that nobody writes.
 
-        A manifest is only written for a file that was checked: then just names are
-        missing. Whatever else is not finished is dropped.
+        The data file is renamed only after the manifest is complete.
         """
-        for part in sorted(self._root.joinpath(folder).glob(f"*{PART}")):
-            whole = part.with_name(part.name.removesuffix(PART))
-            if whole.suffix == _CARD and whole.with_suffix(_DATA).exists():
-                part.rename(whole)
-            else:
-                part.unlink(missing_ok=True)
+        data, card = (self._root / f"{key}{ending}" for ending in (_DATA, _CARD))
+        with refusals_told(self._root), suppress(FileNotFoundError):
+            _part(data).unlink(missing_ok=True)
+            if data.exists() and not card.exists():
+                _part(card).rename(card)
+            _part(card).unlink()
 
     def unfinished(self) -> frozenset[str]:
-        """The folders in which something has not got its name."""
-        return frozenset(f.name for f in self._folders() if any(f.glob(f"*{PART}")))
+        """The keys of snapshots that have a partial file."""
+        return frozenset(
+            f"{folder.name}/{Path(part.stem).stem}"
+            for folder in self._folders()
+            for part in folder.glob(f"*{PART}")
+        )
 
     def _folders(self) -> Iterator[Path]:
         with suppress(FileNotFoundError):
-            there = (path for path in self._root.iterdir() if path.is_dir())
+            there = (
+                path
+                for path in self._root.iterdir()
+                if path.is_dir() and path.name != "lost+found"
+            )
             # Files that are being uploaded have a folder of their own (arriving.py).
             yield from (path for path in there if not path.name.startswith("."))
 
@@ -160,7 +170,10 @@ def _part(path: Path) -> Path:
 
 
 def _whole(folder: Path) -> Iterator[str]:
-    names = set(os.listdir(folder))  # noqa: PTH208 (names are all it takes)
+    try:
+        names = set(os.listdir(folder))  # noqa: PTH208 (names are all it takes)
+    except FileNotFoundError:  # its last snapshot was just deleted
+        return
     for name in names:
         stem = name.removesuffix(_DATA)
         key = f"{folder.name}/{stem}"

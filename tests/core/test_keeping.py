@@ -1,12 +1,23 @@
 """What the rule lets go, whatever there is."""
 
+from functools import partial
+
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.keeping import Rule, Taken, dropped, surplus
+from clusters.core import keeping
+from clusters.core.keeping import Rule, expiry
+from clusters.core.snapshots import Reason
+
+pytestmark = pytest.mark.guarantee
 
 HOUR, DAY = 3600, 86_400
 NOW = 1_766_000_000
+NOTHING = Rule(hourly=0, daily=0, weekly=0)
+Taken = partial(keeping.Taken, reason=Reason.SCHEDULED)
+dropped = partial(keeping.dropped, now=NOW)
+surplus = partial(keeping.surplus, now=NOW)
 
 
 def every(hours, count, now=NOW):
@@ -89,6 +100,58 @@ def test_the_oldest_go_first_until_the_rest_has_room(several, most):
     rest = left(everything, going)
     for taken in clusters.values():
         assert not taken or left(taken, going)
-    if sum(one.size for one in rest) > most:
-        assert len(rest) == len([taken for taken in clusters.values() if taken])
-    assert list(going) == sorted(going, key=lambda one: (one.at, one.key))
+    for taken in clusters.values():
+        lost = [one for one in going if one in taken]
+        assert lost == sorted(taken, key=lambda o: (o.at, o.key))[: len(lost)]
+    newest = [max(t, key=lambda o: (o.at, o.key)) for t in clusters.values() if t]
+    if keeping.total_size(newest) <= most:
+        assert keeping.total_size(rest) <= most
+
+
+def history(name, size, count, **known):
+    return [
+        Taken(key=f"{name}{n}", at=NOW - n * HOUR, size=size, **known)
+        for n in range(count)
+    ]
+
+
+def test_the_cap_takes_from_the_largest_user():
+    clusters = {"small": history("s", 1, 30), "large": history("l", 134, 10)}
+    assert [one.key for one in surplus(clusters, 1000)] == ["l9", "l8", "l7"]
+
+
+@pytest.mark.parametrize("reason", sorted(set(Reason) - {Reason.SCHEDULED}))
+def test_a_cap_filled_by_other_snapshots_costs_a_small_cluster_nothing(reason):
+    large = history("l", 134, 10, reason=reason)
+    assert surplus({"small": history("s", 1, 30), "large": large}, 1000) == ()
+
+
+@pytest.mark.parametrize("reason", sorted(set(Reason) - {Reason.SCHEDULED}))
+def test_other_snapshots_stay_seven_days_or_until_deleted(reason):
+    taken = history("a", 1, 3, reason=reason)
+    assert dropped(taken, NOTHING, now=NOW + 7 * DAY) == ()
+    is_permanent = reason in {Reason.MANUAL, Reason.BEFORE_DELETE}
+    assert len(dropped(taken, NOTHING, now=NOW + 9 * DAY)) == (0 if is_permanent else 2)
+
+
+def test_the_last_one_before_a_drop_in_keys_stays_thirty_days():
+    taken = [
+        Taken(key=str(n), at=NOW + n, keys=keys, size=1)
+        for n, keys in enumerate((300, 500, 0, 0))
+    ]
+    assert [o.key for o in dropped(taken, NOTHING, now=NOW + 29 * DAY)] == ["0", "2"]
+    assert [o.key for o in surplus({"a": taken}, 0)] == ["0", "2"]
+    assert len(dropped(taken, NOTHING, now=NOW + 31 * DAY)) == 3
+
+
+@pytest.mark.parametrize("hours", [1, 5, 24, 200])
+@pytest.mark.parametrize("rule", [Rule(), NOTHING, Rule(hourly=0, daily=2, weekly=1)])
+def test_the_expiry_that_is_shown_is_when_retention_deletes(hours, rule):
+    kept = every(hours, 300)
+    predicted, deleted, now = expiry(kept, rule, hours, NOW), {}, NOW
+    while now <= max(predicted.values()):
+        going = dropped(kept, rule, now=now)
+        deleted |= {one.key: now for one in going if one.key in predicted}
+        now += hours * HOUR
+        kept = [*left(kept, going), Taken(key=str(now), at=now)]
+    assert deleted == predicted

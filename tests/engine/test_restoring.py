@@ -76,7 +76,7 @@ def test_one_that_was_uploaded_is_tried_without_a_cluster(taken, world, finish):
 
 def test_a_snapshot_whose_data_was_altered_is_found(taken, world, finish, place):
     """Its checksum is right: only the members tell."""
-    wiring.shelf().folder.note_proof(taken.key, {})
+    wiring.shelf().folder.change(taken.key, proof={})
     manifest = next(place.rglob("*.json"))
     card = json.loads(manifest.read_text())
     manifest.write_text(json.dumps(card | {"hash_kv": card["hash_kv"] + 1}))

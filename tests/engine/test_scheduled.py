@@ -1,6 +1,7 @@
 """Snapshots that the panel takes by itself: when, and what they never do."""
 
 from datetime import timedelta
+from functools import partial
 
 import pytest
 from django.utils import timezone
@@ -9,10 +10,11 @@ from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.engine import scheduled, sweep, wiring
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
+from tests import kept
 from tests.engine.conftest import ASKER
-from tests.kept import keep
 
 HOUR = timedelta(hours=1)
+keep = partial(kept.keep, reason="scheduled")
 
 
 @pytest.fixture

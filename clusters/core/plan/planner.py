@@ -1,6 +1,7 @@
 """Compare the desired with the observed state, and return a plan."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from clusters.core.lost import volume_of
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState
@@ -36,7 +37,10 @@ def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     unreachable during planning is cleaned up once it is back.
     """
     removal = _removal(spec, observed, say("the cluster is being deleted"))
-    return linked((*copy_steps(spec), *removal))
+    snapshot = tuple(copy_steps(spec))
+    # Every step waits for the snapshot, also those that remove old data or a network.
+    first = tuple(step.key for step in snapshot)
+    return (*snapshot, *(replace(s, needs=(*first, *s.needs)) for s in linked(removal)))
 
 
 def plan_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

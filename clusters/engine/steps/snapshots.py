@@ -7,26 +7,33 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import chain
 
-from clusters.core.errors import BackendError, Unavailable
+from clusters.core.errors import Unavailable
 from clusters.core.identity import as_hex
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.sizes import DISK_NEEDED, in_unit, unit
 from clusters.core.snapshot_source import snapshot_source
-from clusters.core.snapshots import Manifest, in_words, like
-from clusters.core.spec import CopyFirst as Wanted
+from clusters.core.snapshots import Manifest, Reason, in_words, like
 from clusters.core.spec import MemberSpec
-from clusters.core.text import Text, quote, say
+from clusters.core.text import say
 from clusters.engine.belonging import without_strangers
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.comparing import compared, hashes
 from clusters.engine.steps.health import endpoint_of, probe_members
 from clusters.engine.steps.logins import UNANSWERED, shut_out
-from clusters.etcd.logins import NEEDED
 from clusters.etcd.snapshots import Hashed, Snapshots
+from clusters.models import Cluster, Operation
+from clusters.models.operation import Kind, Via
 
-_FAILED, _GAVE_UP = "failed", "gave_up"
+_FAILED = "failed"
+_REASONS: dict[str, Reason] = {
+    Kind.DELETE: Reason.BEFORE_DELETE,
+    Kind.RESTORE: Reason.BEFORE_RESTORE,
+    Kind.RECOVER: Reason.RECOVERY,
+}
+# The disk cap never blocks a restore, an undo or a recovery.
+_UNCAPPED = (Reason.BEFORE_RESTORE, Reason.RECOVERY)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,7 +60,7 @@ class TakeSnapshot(Handler):
             reports=reports,
             source=snapshot_source(job.spec, reports, _failed(job)),
             free=shelf.folder.free(),
-            room=shelf.room_for(job.spec.name),
+            room=shelf.room_for(job.spec.name, _reason(job)),
         )
 
     def judge(self, job: Job, seen: Sight) -> Outcome | None:
@@ -70,7 +77,7 @@ class TakeSnapshot(Handler):
             if refusal.code == UNANSWERED:
                 raise refusal
             return Failed(code=refusal.code, why=refusal.text, advice=refusal.advice)
-        if seen.room < said.db_size:
+        if seen.room < said.db_size and _reason(job) not in _UNCAPPED:
             return _too_many(said.db_size, max(seen.room, 0))
         needed = said.db_size + DISK_NEEDED
         return _no_room(needed, seen.free) if seen.free < needed else None
@@ -86,29 +93,14 @@ class TakeSnapshot(Handler):
 
 
 class CopyFirst(TakeSnapshot):
-    """The same before a change; some changes go on without it."""
-
-    def judge(self, job: Job, seen: Sight) -> Outcome | None:
-        if _GAVE_UP in job.made:
-            return _without(quote(job.made[_GAVE_UP]))
-        outcome = super().judge(job, seen)
-        if not isinstance(outcome, Failed):
-            return outcome
-        may_go_on = job.spec.copies_first == Wanted.TRY
-        is_barred = outcome.code == NEEDED
-        return _without(outcome.why) if may_go_on or is_barred else outcome
-
-    def act(self, job: Job, seen: Sight) -> None:
-        try:
-            super().act(job, seen)
-        except BackendError as error:
-            if job.spec.copies_first != Wanted.TRY:
-                raise
-            job.made[_GAVE_UP] = str(error.text)
+    """The safety snapshot before a change, which does not begin if this step fails."""
 
 
-def _without(why: Text) -> Done:
-    return Done(message=say("none could be taken: {why}", why=why))
+def _reason(job: Job) -> Reason:
+    kind, via = Operation.objects.values_list("kind", "via").get(pk=job.operation)
+    if kind == Kind.SNAPSHOT:
+        return Reason.SCHEDULED if via == Via.PANEL else Reason.MANUAL
+    return _REASONS.get(kind, Reason.BEFORE_CHANGE)
 
 
 def _failed(job: Job) -> tuple[str, ...]:
@@ -135,7 +127,9 @@ def _described(job: Job, seen: Sight, source: MemberSpec, calls: Snapshots) -> M
         raft_term=said.raft_term,
         etcd_version=said.version,
         authentication=said.wants_login,
-        create=like(spec),
+        # `spec` is the target of the operation; the stored definition is what runs.
+        create=like(Cluster.objects.get(name=spec.name).to_spec()),
+        reason=_reason(job),
         operation=job.operation,
     )
 

@@ -1,0 +1,32 @@
+"""Conditions of the snapshot storage that are shown on a cluster."""
+
+from clusters.core.text import say
+
+FULL = "snapshots_full"
+CAPPED = "snapshots_capped"
+SUSPENDED = "retention_suspended"
+
+# A label, what is wrong and what to do, by code.
+MESSAGES = {
+    FULL: (
+        say("snapshot cap reached"),
+        say("The snapshot disk cap is reached: new snapshots are refused."),
+        say("Delete snapshots, or raise ETCDPANEL_SNAPSHOTS_GB."),
+    ),
+    CAPPED: (
+        say("snapshots deleted early"),
+        say(
+            "In the last 24 hours, the disk cap deleted scheduled snapshots that the "
+            "retention rule would have kept."
+        ),
+        say("Delete snapshots, or raise ETCDPANEL_SNAPSHOTS_GB."),
+    ),
+    SUSPENDED: (
+        say("retention suspended"),
+        say(
+            "Retention is suspended: the panel's database is older than the last "
+            "change of this cluster's snapshot schedule."
+        ),
+        say("Check the snapshot schedule and save it again."),
+    ),
+}

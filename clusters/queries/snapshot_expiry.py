@@ -1,0 +1,28 @@
+"""When snapshots expire."""
+
+from collections import defaultdict
+from collections.abc import Collection
+from datetime import UTC, datetime
+
+from django.utils import timezone
+
+from clusters.core.keeping import Taken, expiry
+from clusters.models import Snapshot, SnapshotSchedule
+
+
+def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
+    """By key, for the snapshots of these existing clusters that retention deletes."""
+    taken: dict[str, list[Taken]] = defaultdict(list)
+    for row in Snapshot.objects.filter(cluster_uuid__in=clusters, deleted_at=None):
+        taken[row.cluster_uuid].append(row.as_taken())
+    foreign = Snapshot.objects.filter(
+        cluster_uuid__in=clusters, copies__is_foreign=True
+    )
+    permanent = set(foreign.values_list("key", flat=True))
+    now = timezone.now().timestamp()
+    return {
+        key: datetime.fromtimestamp(int(at), UTC)
+        for one in SnapshotSchedule.objects.filter(pk__in=clusters, is_stale=False)
+        for key, at in expiry(taken[str(one.pk)], one.rule, one.hours, now).items()
+        if key not in permanent
+    }
