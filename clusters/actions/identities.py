@@ -4,6 +4,7 @@ from django.db import transaction
 
 from clusters.actions.asking import Asker, authorise
 from clusters.actions.finding import find_cluster
+from clusters.actions.fresh_check import refresh_observation
 from clusters.core.errors import ConflictError
 from clusters.core.identity import known_id
 from clusters.core.reached import Reached
@@ -18,6 +19,7 @@ def accept_cluster_id(asker: Asker, name: str, *, cluster_id: str = "") -> Clust
     seen is taken. ConflictError when members do not answer with it.
     """
     authorise(asker)
+    refresh_observation(name)
     cluster = find_cluster(name)
     with transaction.atomic():  # no look writes back what it read before
         seen = Observation.objects.select_for_update().filter(cluster=cluster).first()

@@ -16,6 +16,8 @@ from clusters.core.spec import BY_REGISTRY
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import Kind, State
+from clusters.models.step import is_applied
+from clusters.queries.wishes import Wish
 
 
 def retry_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
@@ -38,6 +40,9 @@ def retry_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
     if asker.key and (asker.name, asker.key) == (old.actor_name, old.idempotency_key):
         raise key_reused()  # or it would be answered with the old one
     kind = Kind(old.kind)
+    if old.cluster is not None and kind != Kind.FREE_SPACE and is_applied(old):
+        # Repeating a restore would discard writes; only its check is missing.
+        return change_members(asker, old.cluster_name, Wish(kind=Kind.CLEAR_ALARMS))
     return once(asker, kind, old.request, partial(_again, asker, kind, old))
 
 

@@ -154,6 +154,7 @@ class ClusterSpec:
     strangers: tuple[str, ...] = ()
     rounds: tuple[Mapping[str, str | int | bool], ...] = ()
     has_new_image: bool = False
+    has_new_quota: bool = False
     former_version: str = ""
     raises_revision: bool = False
     copies_first: str = CopyFirst.NO

@@ -37,7 +37,7 @@ from clusters.engine.planning import pinned
 from clusters.engine.repairs import what_came_of
 from clusters.models import Cluster, Operation, StepRecord
 from clusters.models.operation import State
-from clusters.models.step import StepState, begin_anew, course_of
+from clusters.models.step import StepState, begin_anew, course_of, is_applied
 
 ROLLBACK_DEADLINE = timedelta(minutes=15)
 # Who has paused an operation in which a member did not come back.
@@ -180,14 +180,9 @@ def _standing(row: Operation) -> Standing:
         paused_by=row.pause_actor,
         takes_back=row.takes_back,
         pauses_on_failure=row.request.get("pause_on_failure", False),
-        is_applied=_is_applied(row),
+        is_applied=is_applied(row),
         course=course_of(row),
     )
-
-
-def _is_applied(operation: Operation) -> bool:
-    left = operation.steps.filter(rollback=False).exclude(state=StepState.SUCCEEDED)
-    return set(left.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
 
 
 def _may_hold_data(operation: Operation) -> bool:

@@ -7,9 +7,12 @@ only while that is stopped, because it mounts the volume for the answer.
 from collections.abc import Iterator
 from dataclasses import replace
 
+from django.db.models import Q
+
 from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState, VolumeSeen
 from clusters.core.spec import ClusterSpec, Role
+from clusters.core.writes import WRITES_BLOCKED
 from clusters.drivers.base import Driver
 from clusters.engine.job import Tools
 from clusters.models import Cluster, Operation
@@ -38,8 +41,9 @@ def with_data(
 
 
 def has_formed(cluster: Cluster) -> bool:
+    """Also true if only the write check of its create failed."""
     made = Operation.objects.filter(cluster=cluster, kind=Kind.CREATE)
-    return made.filter(state=State.SUCCEEDED).exists()
+    return made.filter(Q(state=State.SUCCEEDED) | Q(code=WRITES_BLOCKED)).exists()
 
 
 def _volumes(

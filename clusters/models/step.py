@@ -94,6 +94,12 @@ class StepRecord(models.Model):
         )
 
 
+def is_applied(operation: Operation) -> bool:
+    """Whether all steps but the final write check have succeeded."""
+    left = operation.steps.filter(rollback=False).exclude(state=StepState.SUCCEEDED)
+    return set(left.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
+
+
 def course_of(operation: Operation) -> Course:
     """How far an operation is that changes one member after the other."""
     if not operation.rules.halfway or operation.plan is None:

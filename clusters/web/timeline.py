@@ -185,6 +185,9 @@ def _by_title(steps: Iterable[T], title: Callable[[T], str]) -> dict[str, list[T
     found: dict[str, list[T]] = {}
     for step in steps:
         found.setdefault(title(step), []).append(step)
+    for last in (_("Final steps"), _("Definition")):
+        if last in found:
+            found[last] = found.pop(last)
     return found
 
 

@@ -8,13 +8,14 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.option_changes import rounds
+from clusters.core.option_changes import QUOTA, rounds
 from clusters.core.plan import Plan, Step, StepKind, on
 from clusters.core.plan.joining import image_steps
 from clusters.core.plan.membership import about
 from clusters.core.plan.order import in_turn
 from clusters.core.plan.planner import how_to_start
 from clusters.core.plan.turns import Turn
+from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 
@@ -28,6 +29,7 @@ def configured(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
         options=all_rounds[0],
         rounds=all_rounds,
         has_new_image=then.image != spec.image,
+        has_new_quota=all_rounds[-1].get(QUOTA) != spec.options.get(QUOTA),
     )
 
 
@@ -38,7 +40,8 @@ def plan_configure(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         cause=say("the cluster must keep its quorum"),
     )
     images = (s for host in spec.hosts for s in image_steps(spec, host, observed))
-    return in_turn((check, *images, *_rounds(spec, observed)))
+    verify = [verify_writes(spec)] if spec.has_new_quota else []
+    return in_turn((check, *images, *_rounds(spec, observed), *verify))
 
 
 def as_before(
