@@ -7,7 +7,7 @@ UP := $(PYTHON) -m etcdpanel.up
 PRODUCT := $(VENV)/.installed-requirements
 TOOLS := $(VENV)/.installed-requirements-dev
 
-.PHONY: help run demo stop demo-clean test test-all check bench soak screenshots lock translations
+.PHONY: help run demo stop demo-clean test test-fast test-all check bench soak screenshots lock translations
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s%s\n", $$1, $$2 }' Makefile
@@ -25,11 +25,15 @@ demo-clean: $(PRODUCT) ## remove the cluster of `make demo`, then stop the panel
 	@exec $(UP) demo-clean
 
 # Suites side by side; what needs a missing part (Docker, PostgreSQL) says so. Of what is
-# generated each kind is run; ETCDPANEL_SEED repeats the choice of one run.
+# generated each kind is run; the commit decides which, unless ETCDPANEL_SEED is set.
 test: $(TOOLS) ## run the tests
 	@exec $(PYTHON) -m tests.run
 
-test-all: $(TOOLS) ## run them with every combination of what is generated
+test-fast: $(TOOLS) ## run the unit tests that need no Docker, etcd or browser
+	@exec $(PYTHON) -m pytest -p no:schemathesis tests/core tests/models tests/actions tests/queries \
+	  $$(grep -rlE --include 'test_*.py' 'tests(\.| import )parts' tests/core | sed 's/^/--ignore=/')
+
+test-all: $(TOOLS) ## run all tests with every combination of what is generated
 	@ETCDPANEL_TEST_ALL=yes exec $(PYTHON) -m tests.run
 
 # Cheapest first, so that a typing slip is told in a second.

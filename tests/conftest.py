@@ -10,14 +10,20 @@ from hypothesis import settings as hypothesis_settings
 
 from tests import builders
 
-pytest_plugins = ("tests.sampling", "tests.database")
+pytest_plugins = ("tests.sampling", "tests.quarantine", "tests.database")
 
 # Some tests are made of what the admin site has, which comes with the URLs elsewhere.
 admin.autodiscover()
 
-# Nothing is written beside the code, and a busy machine is no failure.
+# Nothing is written beside the code, and a busy machine is no failure. One commit
+# always gets the same examples.
 hypothesis_settings.register_profile(
-    "etcdpanel", database=None, deadline=None, max_examples=30, print_blob=True
+    "etcdpanel",
+    database=None,
+    deadline=None,
+    max_examples=30,
+    print_blob=True,
+    derandomize=True,
 )
 hypothesis_settings.load_profile("etcdpanel")
 

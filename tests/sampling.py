@@ -3,15 +3,17 @@
 `@pytest.mark.sampled` on a test, or as `pytestmark` on each of a module, leaves so many
 combinations that each value of each parameter comes at least once. `siblings` on a
 module or a class takes some of its tests, where one asks much the same as the next.
-ETCDPANEL_SEED takes the same ones again, ETCDPANEL_TEST_ALL=yes takes all.
+Tests marked `guarantee` always run. Only the runner turns sampling on; the commit
+decides the sample, unless ETCDPANEL_SEED is set.
 """
 
 import os
-import time
+import subprocess
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping
 from hashlib import sha256
 from itertools import islice
+from pathlib import Path
 
 import pytest
 
@@ -27,13 +29,29 @@ counted = {"taken": 0, "known": 0}
 
 def seed() -> int:
     """Answer what decides all choices of this run, and of the processes it starts."""
-    given = os.environ.get("ETCDPANEL_SEED") or str(int(time.time()))
+    given = os.environ.get("ETCDPANEL_SEED") or str(commit_seed(Path(__file__).parent))
     os.environ["ETCDPANEL_SEED"] = given
     return int(given)
 
 
+def commit_seed(checkout: Path) -> int:
+    """A number derived from the checked-out commit; 0 without Git."""
+    try:
+        head = subprocess.check_output(
+            ["git", "rev-parse", "HEAD"], cwd=checkout, stderr=subprocess.DEVNULL
+        )
+    except (OSError, subprocess.CalledProcessError):
+        return 0
+    return int(head[:7], 16)
+
+
+def is_sampled() -> bool:
+    """Whether tests may be left out: in `make test`, but not in a plain pytest run."""
+    return os.environ.get("ETCDPANEL_TEST_SAMPLE") == "yes" and not is_whole()
+
+
 def is_whole() -> bool:
-    """Answer whether everything is to be run."""
+    """Whether this is `make test-all`: no sampling, and longer random tests."""
     return os.environ.get("ETCDPANEL_TEST_ALL", "") == "yes"
 
 
@@ -62,19 +80,13 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(
     config: pytest.Config, items: list[pytest.Item]
 ) -> None:
-    """Leave out what was not chosen, unless single tests are asked for."""
-    if (
-        is_whole()
-        or config.getoption("lf", default=False)
-        or any("[" in arg for arg in config.args)
-    ):
+    if not is_sampled():
         return
     _few_of_each_file(config, items)
-    if not any("::" in arg for arg in config.args):
-        _some_siblings(config, items)
+    _some_siblings(config, items)
     combinations: defaultdict[str, dict[str, list[Row]]] = defaultdict(dict)
     least: dict[str, int] = {}
-    for item in items:
+    for item in _optional(items):
         mark = item.get_closest_marker("sampled")
         if mark and hasattr(item, "callspec"):
             test = _function(item)
@@ -92,7 +104,10 @@ def pytest_collection_modifyitems(
 
 
 def _few_of_each_file(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave so many tests of a file as ETCDPANEL_TEST_OF_EACH_FILE says."""
+    """Leave so many tests of a file as ETCDPANEL_TEST_OF_EACH_FILE says.
+
+    For the bare machine, which only repeats tests that another suite runs.
+    """
     most = int(os.environ.get("ETCDPANEL_TEST_OF_EACH_FILE") or 0)
     if not most:
         return
@@ -107,7 +122,7 @@ def _few_of_each_file(config: pytest.Config, items: list[pytest.Item]) -> None:
 def _some_siblings(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Leave a part of each family; the closest mark says of which one a test is."""
     families: defaultdict[tuple[str, int], dict[str, list[Row]]] = defaultdict(dict)
-    for item in items:
+    for item in _optional(items):
         for node, mark in item.iter_markers_with_node("siblings"):
             family = node.nodeid, mark.kwargs.get("one_in", 3)
             families[family][_function(item)] = []
@@ -118,8 +133,13 @@ def _some_siblings(config: pytest.Config, items: list[pytest.Item]) -> None:
         left_out |= tests.keys() - taken
         counted["taken"] += len(taken)
         counted["known"] += len(tests)
-    config.hook.pytest_deselected(items=[i for i in items if _function(i) in left_out])
-    items[:] = [item for item in items if _function(item) not in left_out]
+    dropped = {item for item in _optional(items) if _function(item) in left_out}
+    config.hook.pytest_deselected(items=list(dropped))
+    items[:] = [item for item in items if item not in dropped]
+
+
+def _optional(items: list[pytest.Item]) -> list[pytest.Item]:
+    return [item for item in items if not item.get_closest_marker("guarantee")]
 
 
 def _function(item: pytest.Item) -> str:

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.sampling import chosen
+from tests.sampling import chosen, commit_seed
 
 GRID = {
     f"test_one[{mode}-{line}]": [("mode", mode), ("line", line)]
@@ -108,7 +108,7 @@ def test_so_many_are_taken_as_are_asked_for():
 def run(tmp_path, pytestconfig):
     """Run that file with the plugin: what was passed and left out, and what it said."""
     (tmp_path / "test_grid.py").write_text(FILE)
-    (tmp_path / "pytest.ini").touch()
+    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = guarantee")
 
     def run(*names, **environment):
         clean = {k: v for k, v in os.environ.items() if k != "ETCDPANEL_TEST_ALL"}
@@ -123,6 +123,7 @@ def run(tmp_path, pytestconfig):
                 "PYTHONPATH": str(pytestconfig.rootpath),
                 "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",  # they are most of the time
                 "ETCDPANEL_SEED": "7",
+                "ETCDPANEL_TEST_SAMPLE": "yes",
                 **environment,
             },
             cwd=tmp_path,
@@ -149,19 +150,34 @@ def test_all_are_run_when_all_are_asked_for(run):
     assert run(ETCDPANEL_TEST_ALL="yes")[0] == {"passed": 202}
 
 
-def test_those_that_are_asked_for_by_name_are_run(run):
-    """Ten, of which three at most would be chosen."""
-    names = [f"test_grid.py::test_of_files[{number}]" for number in range(10)]
-    assert run(*names)[0] == {"passed": 10}
+def test_plain_pytest_runs_the_whole_file(run):
+    assert run("test_grid.py", ETCDPANEL_TEST_SAMPLE="")[0] == {"passed": 202}
+
+
+def test_tests_of_guarantees_are_never_left_out(run, tmp_path):
+    marks = "pytestmark = [pytest.mark.guarantee, pytest.mark.siblings]"
+    (tmp_path / "test_grid.py").write_text(FILE + marks)
+    assert run()[0] == {"passed": 202}
+
+
+def test_the_seed_comes_from_the_commit(tmp_path, monkeypatch):
+    git = tmp_path / "git"
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert commit_seed(tmp_path) == 0
+    git.write_text("#!/bin/sh\nexit 128")
+    git.chmod(0o700)
+    assert commit_seed(tmp_path) == 0
+    git.write_text(f'#!/bin/sh\n[ "$*" = "rev-parse HEAD" ] && echo {"1f" * 20}')
+    assert commit_seed(tmp_path) == 0x1F1F1F1
 
 
 @pytest.fixture
 def families(tmp_path, run):
-    """Run that file, or one test of it, verbosely: which tests were run."""
+    """Run that file verbosely: which tests were run."""
     (tmp_path / "test_families.py").write_text(FAMILIES)
 
-    def run_families(test="", **environment):
-        _, said = run(f"test_families.py{test}", "-vv", **environment)
+    def run_families(**environment):
+        _, said = run("test_families.py", "-vv", **environment)
         return {name.partition("[")[0] for name in re.findall(r"::(test_\S+)", said)}
 
     return run_families
@@ -174,7 +190,6 @@ def test_a_part_of_each_family_is_run(families):
     assert set().union(*taken) == {f"test_{letter}" for letter in "abcdef"}
 
 
-def test_one_that_is_asked_for_by_name_is_run_without_its_siblings(families):
-    for letter in "abc":
-        assert families(f"::test_{letter}") == {f"test_{letter}"}
+def test_all_siblings_run_without_sampling(families):
+    assert len(families(ETCDPANEL_TEST_SAMPLE="")) == 6
     assert len(families(ETCDPANEL_TEST_ALL="yes")) == 6

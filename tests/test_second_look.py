@@ -1,10 +1,11 @@
-"""Single tests that fail beside other suites and pass twice alone do not fail a run."""
+"""Only quarantined tests are retried; they must then pass twice alone."""
 
 from collections import Counter
 from xml.etree import ElementTree as ET
 
 import pytest
 
+from tests import quarantine
 from tests.run import process
 from tests.run.process import COUNTED, Result, run_suite
 from tests.run.second_look import BORNE, WORTH_A_LOOK, look_again
@@ -30,6 +31,28 @@ def test_that_fails_so_often(failures):
     assert len(homes.read_text().splitlines()) > failures
 """
 ONE = Suite(name="one", paths=())
+
+
+@pytest.fixture(autouse=True)
+def _quarantined(monkeypatch):
+    names = [*broken(20).broken, "test_one.py::test_that_fails_so_often"]
+    monkeypatch.setattr(quarantine, "QUARANTINE", dict.fromkeys(names, "a reason"))
+
+
+def test_a_failure_outside_the_quarantine_is_final(tmp_path):
+    result = broken(2)
+    del quarantine.QUARANTINE[result.broken[0]]
+    assert set(looked_at(tmp_path, result)) == {result.broken[1]}
+    assert result.failed == [result.broken[0]]
+    assert not is_green([result])
+
+
+def test_a_guarantee_cannot_be_quarantined(request):
+    quarantine.QUARANTINE[request.node.nodeid] = "a reason"
+    quarantine.pytest_itemcollected(request.node)
+    request.node.add_marker("guarantee")
+    with pytest.raises(pytest.UsageError, match="tests a guarantee"):
+        quarantine.pytest_itemcollected(request.node)
 
 
 def test_a_broken_test_is_run_alone_each_time_in_a_fresh_home(

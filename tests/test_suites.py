@@ -1,13 +1,19 @@
 """Each test file is run by some suite, and a bare machine has no real part."""
 
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
 from tests import parts
+from tests.quarantine import QUARANTINE
+from tests.run.__main__ import _named, main
 from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, SUITES, Suite
+
+# In the names of the test files about data safety.
+DATA_SAFETY = re.compile("restor|recover|undo|snapshot|backup|lost_data|lost_machines")
 
 
 def is_in(file: Path, suite: Suite) -> bool:
@@ -25,6 +31,28 @@ def test_every_test_file_is_of_a_suite():
 def test_what_a_suite_names_is_there(suite):
     named = (*suite.paths, *suite.read_only)
     assert [path for path in named if not (ROOT / path).exists()] == []
+
+
+def test_an_unknown_suite_name_fails_before_anything_runs(capsys):
+    assert main(["engine", "brwoser"]) == 2
+    said = capsys.readouterr()
+    assert "Unknown suite: brwoser." in said.err
+    assert "  browser\n" in said.err
+    assert said.out == ""
+
+
+def test_suites_are_selected_by_name_or_by_part_of_it():
+    suites = [Suite(name=name, paths=()) for name in ("a", "a-x", "b-x")]
+    assert _named(suites, ["a"]) == suites[:1]
+    assert _named(suites, ["x"]) == suites[1:]
+
+
+def test_quarantined_tests_exist_and_are_not_about_data_safety():
+    for test, reason in QUARANTINE.items():
+        file, name = test.split("::")
+        assert f"def {name}(" in (ROOT / file).read_text()
+        assert not DATA_SAFETY.search(file)
+        assert reason
 
 
 def test_a_bare_machine_has_python_and_make_and_no_real_part(tmp_path, monkeypatch):

@@ -14,7 +14,7 @@ from clusters.api import throttles
 from clusters.api.schema import openapi
 from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Store
 from tests.manifests import manifest
-from tests.sampling import chosen, is_whole, seed
+from tests.sampling import chosen, is_sampled, is_whole, seed
 
 
 def not_a_fault(context, response, case):
@@ -51,7 +51,7 @@ unread = settings(
 def some(schema, test):
     """A quarter of its operations, which get dozens of requests each: with each method,
     and each kind of thing."""
-    if is_whole():
+    if not is_sampled():
         return schema
     rows = {}
     for found in schema.get_all_operations():

@@ -24,7 +24,7 @@ from tests import builders
 from tests.browser.conftest import Tab
 from tests.browser.running import Running
 from tests.kept import keep
-from tests.sampling import chosen, is_whole, seed
+from tests.sampling import chosen, is_sampled, seed
 from tests.web import discovering
 from tests.web.test_cluster import seen
 from tests.web.test_role_matrix import ROUTES, routes
@@ -147,7 +147,7 @@ def findings(tab, address):
 @pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
 def test_nothing_serious_is_found_on_any_page(chromium, web, root, samples, look):
     routes = PAGES + ADMIN
-    if not is_whole():  # every fifth page in one look, and others next time
+    if is_sampled():  # every fifth page in one look, and others next time
         routes = (PAGES + some(ADMIN, samples))[seed() // 2 % 5 :: 5]
     judged = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(judged) > len(routes) / 2

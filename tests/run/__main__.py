@@ -20,6 +20,13 @@ from tests.run.summary import is_green, lines
 
 
 def main(wanted: list[str]) -> int:
+    available = [suite for suite in SUITES if suite.has_a_reason]
+    unknown = [word for word in wanted if not _named(available, [word])]
+    if unknown:
+        print(f"Unknown suite: {', '.join(unknown)}. The suites are:", file=sys.stderr)
+        print(*(f"  {suite.name}" for suite in available), sep="\n", file=sys.stderr)
+        return 2
+    chosen = _named(available, wanted) if wanted else available
     began = time.monotonic()
     # Panels are started hundreds of times: what is compiled once is kept.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -28,16 +35,16 @@ def main(wanted: list[str]) -> int:
         folder = Path(name)
         prepare(folder / "prepared")
         with ThreadPoolExecutor(max_workers=AT_ONCE) as workers:
-            chosen = [suite for suite in SUITES if _is_wanted(suite, wanted)]
             results = list(workers.map(lambda suite: _run(suite, folder), chosen))
         look_again(results, folder)
     print("\n" + "\n".join(lines(results, time.monotonic() - began)))
     return 0 if is_green(results) else 1
 
 
-def _is_wanted(suite: Suite, wanted: list[str]) -> bool:
-    is_named = not wanted or any(word in suite.name for word in wanted)
-    return suite.has_a_reason and is_named
+def _named(suites: list[Suite], words: list[str]) -> list[Suite]:
+    """A suite's full name selects it alone; part of a name selects all that have it."""
+    parts = set(words) - {suite.name for suite in suites}
+    return [s for s in suites if s.name in words or any(p in s.name for p in parts)]
 
 
 def _run(suite: Suite, folder: Path) -> Result:

@@ -39,11 +39,11 @@ class Result:
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(COUNTED, 0))
     broken: tuple[str, ...] = ()  # the tests that failed
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
-    unsteady: list[str] = field(default_factory=list)  # broken ones that pass alone
+    unsteady: list[str] = field(default_factory=list)  # quarantined, and passed alone
 
     @property
     def is_good(self) -> bool:
-        """Whether all passed, if not at once then alone."""
+        """Whether all passed, the quarantined ones at least on retry."""
         is_strict = os.environ.get("CI") == "true" and not self.suite.on_bare_machine
         if is_strict and self.counts["skipped"]:
             return False
@@ -65,6 +65,7 @@ def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
     began = time.monotonic()
     said = folder / "said"
     command, environment = _command(suite, folder, tests), _environment(suite, folder)
+    environment["ETCDPANEL_TEST_SAMPLE"] = "" if tests else "yes"
     code, busy = _run(command, environment, said)
     result = Result(suite=suite, code=code, busy=busy, seconds=time.monotonic() - began)
     _read_report(result, folder / "report.xml")

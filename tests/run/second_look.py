@@ -1,12 +1,13 @@
-"""Looks once more at single tests that failed beside other suites, when all is quiet.
+"""Retries the failed tests that tests/quarantine.py names, after all suites have ended.
 
-One that passes twice alone is called unsteady: it assumes that something is quick, or
-the panel does. A run bears a few of them, and says which; one more fails it.
+One that passes twice alone is reported as unsteady. A run accepts a few of them. Any
+other failure is final: passing on retry is also what a race looks like.
 """
 
 from collections.abc import Callable
 from pathlib import Path
 
+from tests.quarantine import is_quarantined
 from tests.run.process import Result, run_suite
 
 BORNE = 3
@@ -18,11 +19,13 @@ WORTH_A_LOOK = 10
 def look_again(
     results: list[Result], folder: Path, run: Callable[..., Result] = run_suite
 ) -> None:
-    """Run each broken test alone, in a process and a home of its own each time."""
+    """Run each quarantined test alone, each time in a new process and home."""
     broken = [(result, test) for result in results for test in result.broken]
     if len(broken) > WORTH_A_LOOK:
         return
     for number, (result, test) in enumerate(broken):
+        if not is_quarantined(test):
+            continue
         homes = [folder / f"alone-{number}-{look}" for look in range(LOOKS)]
         if all(_passes(run(result.suite, home, test)) for home in homes):
             result.unsteady.append(test)

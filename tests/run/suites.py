@@ -64,31 +64,31 @@ class Suite:
 AT_ONCE = 3
 # The longest first: each worker takes the next one that is left, so all end together.
 SUITES: tuple[Suite, ...] = (
-    Suite(name="scenarios of lives", paths=LIVES),
-    Suite(name="scenarios of losses", paths=LOSSES),
+    Suite(name="scenarios-lifecycle", paths=LIVES),
+    Suite(name="scenarios-recovery", paths=LOSSES),
     Suite(name="engine", paths=ENGINE),
     Suite(
-        name="drivers on real engines",
+        name="drivers",
         paths=("tests/drivers", "tests/etcd", "tests/snapshots"),
     ),
-    Suite(name="doors", paths=DOORS),
+    Suite(name="interfaces", paths=DOORS),
     Suite(
-        name="on PostgreSQL",
+        name="postgres",
         paths=ON_POSTGRES,
         on_postgres=True,
     ),
     Suite(
-        name="core, desk and shape",
+        name="unit",
         paths=("tests/core", *SHAPE, *(path for path in DESK if path not in ELSEWHERE)),
     ),
     Suite(name="browser", paths=("tests/browser",)),
-    Suite(name="faults of the panel", paths=("tests/faults/panel",)),
-    Suite(name="faults outside", paths=("tests/faults/outside",)),
+    Suite(name="faults-panel", paths=("tests/faults/panel",)),
+    Suite(name="faults-outside", paths=("tests/faults/outside",)),
     Suite(name="launcher", paths=("tests/up",)),
-    Suite(name="meeting places", paths=("tests/meeting", "tests/discovery")),
+    Suite(name="discovery", paths=("tests/meeting", "tests/discovery")),
     Suite(name="soak", paths=("tests/soak",)),
     Suite(
-        name="a fresh machine",
+        name="bare-machine",
         paths=("tests",),
         read_only=("tests/engine", "tests/up", "tests/promises", *DOORS, *DESK, *SHAPE),
         on_bare_machine=True,

@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 import psutil
 import pytest
 
-from tests import parts
+from tests import parts, sampling
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.losing import lose, may_be_replaced
 from tests.scenarios.panels import etcdctl, etcds_of, unique
@@ -38,7 +38,7 @@ def embedded(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def dice():
-    seed = int(os.environ.get("ETCDPANEL_SEED") or time.time())
+    seed = sampling.seed()
     print(f"ETCDPANEL_SEED={seed}")  # noqa: T201 (to repeat a failure)
     return random.Random(seed)
 
