@@ -12,8 +12,6 @@ from tests.drivers.world import World
 from tests.engine.conftest import ASKER
 from tests.engine.test_restoring import revision, write
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 
 @pytest.fixture(autouse=True)
 def place(settings, tmp_path):

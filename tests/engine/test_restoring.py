@@ -11,8 +11,6 @@ from clusters.engine.steps.health import probe_members
 from clusters.models import Cluster, Operation, Snapshot
 from tests.engine.conftest import ASKER
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 MEMBERS = ("etcd1", "etcd2", "etcd3")
 
 

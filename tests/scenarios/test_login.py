@@ -10,7 +10,6 @@ from tests.scenarios.losing import lose, lose_container
 from tests.scenarios.meeting import KINDS, LINES, version
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
 FIRST = Login(user="root", password="first: one")
 SECOND = Login(user="root", password="second")
 

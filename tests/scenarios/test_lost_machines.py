@@ -25,8 +25,6 @@ from tests.scenarios.test_restore_kills import at_a_moment, write
 from tests.up.panels import Panel, until
 from tests.writes import Writes
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 __all__ = ["dice"]
 
 LINE = "3.6"
@@ -92,7 +90,6 @@ def state(driven, name):
     return driven.get(f"/clusters/{name}/")["verdict"]["state"]
 
 
-@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("are_taken", [False, True])
 def test_a_cluster_goes_on_without_a_machine_and_ignores_it_later(
     driven, racks, spread, are_taken, record_property
@@ -159,7 +156,7 @@ def kept(driven, racks):
     driven.succeeded(driven.delete(name))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(rows=["is_cancelled"])
 @pytest.mark.parametrize("is_cancelled", [False, True])
 @pytest.mark.parametrize("moment", range(5))
 def test_a_killed_restore_on_an_engine_leaves_nothing_half_done(

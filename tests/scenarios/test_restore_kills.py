@@ -18,8 +18,6 @@ from tests.scenarios.panels import etcds_of, unique
 from tests.scenarios.test_kills import LEASE, NEWEST, dice, kill_child, kill_group
 from tests.up.panels import NEVER, until
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 __all__ = ["dice"]
 
 MOMENTS = 7

@@ -12,8 +12,6 @@ from tests.scenarios.panels import engine_client, etcds_of
 from tests.up.panels import until
 from tests.writes import Writes
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 
 def keys(driven, name):
     """What each member holds, which is the same on all."""
@@ -85,7 +83,7 @@ def test_deleted_keys_come_back_and_go_again(met, line, host, name, kept):
         driven.succeeded(driven.delete(other))
 
 
-@pytest.mark.sampled(rows=())
+@pytest.mark.sampled(rows=["is_restarted"])
 @pytest.mark.parametrize("is_restarted", [False, True])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)

@@ -15,8 +15,6 @@ from tests.scenarios.meeting import KINDS, LINES, version
 from tests.up.panels import until
 from tests.writes import Writes
 
-pytestmark = pytest.mark.siblings(one_in=2)
-
 
 def etcdutl(*words):
     done = subprocess.run(

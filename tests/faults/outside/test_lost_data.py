@@ -20,8 +20,6 @@ from tests.faults.outside.things import data_of, engine
 from tests.scenarios.panels import etcds_of
 from tests.up.panels import until
 
-pytestmark = pytest.mark.siblings
-
 
 def process_of(driven, name, member):
     """The etcd of one member, if it runs."""
