@@ -6,6 +6,9 @@ compaction. In "3.6-login" its login is on.
 
 import gzip
 import hashlib
+import io
+import tarfile
+import zipfile
 from pathlib import Path
 
 LINES = ("3.4", "3.5", "3.6", "3.7")
@@ -25,3 +28,21 @@ def database(name="3.7"):
 def sealed(body):
     """With the right checksum, whatever became of it."""
     return bytes(body) + hashlib.sha256(body).digest()
+
+
+def tar_of(files):
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(name)
+            entry.size = len(content)
+            archive.addfile(entry, io.BytesIO(content))
+    return packed.getvalue()
+
+
+def zip_of(files, method=zipfile.ZIP_DEFLATED):
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w", method) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return packed.getvalue()

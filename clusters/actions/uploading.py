@@ -2,7 +2,7 @@
 
 import re
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from datetime import UTC, datetime
 from pathlib import Path, PurePath
@@ -28,7 +28,8 @@ from clusters.snapshots.strangers import refuse
 _GB = 1024**3
 _UNNAMED = "uploaded"
 # As the panel calls a file that it hands out: CLUSTER-TIME-rREVISION.
-_OURS = re.compile(r"-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-r\d+$", re.ASCII)
+_OURS = re.compile(r"-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-r\d+(-\d+)?$", re.ASCII)
+_SUFFIXES = re.compile(r"(\.(db|snap|tar|zip|gz|xz|bz2|zst))+$", re.IGNORECASE)
 _LONGEST = 36
 
 
@@ -44,10 +45,15 @@ class Upload:
         """SpecError as soon as it can not be a snapshot, or has no room."""
         self._arrival.write(piece)
 
-    def keep(self, *, name: str = "", file: str = "") -> Snapshot:
-        """All of it was written. `file` is what it was called, for want of a name."""
+    def keep(
+        self, *, name: str = "", file: str = "", accept: Sequence[str] = ()
+    ) -> Snapshot:
+        """All of it was written. `file` is what it was called, for want of a name.
+
+        After a warning it can be called again, with the code in `accept`.
+        """
         _refuse_name(name)
-        self._arrival.finish()
+        self._arrival.finish(accept)
         try:
             found = read_contents(self._arrival.path)
         except DamagedError as error:
@@ -109,7 +115,7 @@ def _refuse_newer(found: Contents) -> None:
 
 
 def _name_of(file: str) -> str:
-    stem = _OURS.sub("", PurePath(file).stem).lower()
+    stem = _OURS.sub("", _SUFFIXES.sub("", PurePath(file).stem)).lower()
     written = re.sub(r"[^a-z0-9]+", "-", stem).lstrip("-0123456789")
     name = written[:_LONGEST].rstrip("-")
     if not is_label(name):
@@ -128,7 +134,7 @@ def _described(name: str, found: Contents, arrival: Arrival) -> Manifest:
         hash_kv=0,
         keys=found.keys,
         members=dict.fromkeys(found.members, Copy.UNKNOWN.value),
-        has_quorum=True,
+        has_quorum=not arrival.is_member_database,
         member="",
         member_id="",
         raft_term=found.raft_term,

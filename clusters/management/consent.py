@@ -3,21 +3,23 @@
 import sys
 from argparse import Namespace
 from collections.abc import Callable
+from typing import TypeVar
 
 from django.utils.translation import gettext as _
 
 from clusters.core.errors import SpecError
 from clusters.management.asking import Exit, PanelCommand
-from clusters.models import Operation
 from clusters.queries.texts import translate
+
+Result = TypeVar("Result")
 
 
 def with_consent(
     command: PanelCommand,
     given: Namespace,
-    create: Callable[[tuple[str, ...]], Operation],
+    create: Callable[[tuple[str, ...]], Result],
     question: str = "",
-) -> Operation:
+) -> Result:
     """What `create` makes, with the codes of the warnings that were accepted.
 
     Elsewhere than at a terminal, and for errors, its refusal stays; so it does for

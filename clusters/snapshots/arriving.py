@@ -6,11 +6,13 @@ somebody still writes it, and ends with the process.
 """
 
 import fcntl
+import hashlib
 import os
 import secrets
 import shutil
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Collection, Iterator
+from contextlib import closing, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO, cast
 
@@ -19,12 +21,16 @@ from clusters.core.sizes import DISK_NEEDED, in_unit, unit
 from clusters.core.text import say
 from clusters.disk import refusals_told
 from clusters.snapshots.checksum import Checksum
+from clusters.snapshots.pages import mapped, newest_meta
 from clusters.snapshots.strangers import (
     BEGINNING,
+    MEMBER_DATABASE,
+    packing_of,
     refuse,
     wrong_beginning,
     wrong_end,
 )
+from clusters.snapshots.unpacking import Unpacker
 
 # No key of a snapshot begins so: no list has what is in it.
 _FOLDER = ".arriving"
@@ -52,10 +58,10 @@ class Arriving:
             with self._alone():
                 mine = _locked(home.with_suffix(_LOCK), "xb")
             home.mkdir(mode=0o700)
-            file = (home / _NAME).open("xb")
+            arrival = Arrival(home / _NAME, room)
         try:
-            with file:
-                yield Arrival(home / _NAME, file, room)
+            with closing(arrival):
+                yield arrival
         finally:
             _remove(home)
             mine.close()
@@ -93,18 +99,22 @@ def _remove(home: Path) -> None:
 class Arrival:
     """One file while it comes. SpecError when it is no snapshot, or has no room."""
 
-    def __init__(self, path: Path, file: BinaryIO, room: int) -> None:
+    def __init__(self, path: Path, room: int) -> None:
         self.path = path
-        self.size = 0
-        self._file = file
+        self.is_member_database = False
+        self.sha256 = ""
         self._room = room
+        self._start()
+
+    def _start(self) -> None:
+        self.size = 0
+        self._file = self.path.open("x+b")
         self._first = b""
         self._looked = 0
         self._checksum = Checksum()
 
-    @property
-    def sha256(self) -> str:
-        return self._checksum.of_all
+    def close(self) -> None:
+        self._file.close()
 
     def expect(self, size: int) -> None:
         """Refuse what is known to be too large before any of it has come."""
@@ -128,16 +138,49 @@ class Arrival:
             self._looked = self.size
             self._look()
 
-    def finish(self) -> None:
-        """All of it has come: see that it is whole, and safe on the disk."""
+    def finish(self, accept: Collection[str] = ()) -> None:
+        """Unpack and verify the complete file, and make it durable.
+
+        After the warning `member_database`, call it again with that code in `accept`.
+        """
         if len(self._first) < BEGINNING:
             self._judge_beginning()
         with refusals_told(self.path):
+            if packing_of(self._first):
+                self._unpack()
             self._file.flush()
+            self.sha256 = self._checksum.of_all
+            if not self._checksum.is_right:
+                wrong = wrong_end(self.path)
+                if wrong.code != MEMBER_DATABASE or MEMBER_DATABASE not in accept:
+                    raise wrong
+                self._convert_member_database()
             os.fsync(self._file.fileno())
         self._look()
-        if not self._checksum.is_right:
-            raise wrong_end(self.path)
+
+    def _unpack(self) -> None:
+        """Replace the archive by the database in it."""
+        unpacker = Unpacker(self.path.parent, partial(self.expect, 0))
+        with self._file as archive:
+            archive.seek(0)
+            self.path.unlink()
+            self._start()
+            for piece in unpacker.database(archive):
+                self.write(piece)
+
+    def _convert_member_database(self) -> None:
+        """Make it a snapshot: drop the preallocated space, and append the checksum."""
+        with mapped(self._file) as data:
+            meta = newest_meta(data)
+        self._file.truncate(meta.size if meta else self.size)
+        self._file.seek(0)
+        checksum = hashlib.file_digest(self._file, "sha256")
+        trailer = checksum.digest()
+        self._file.write(trailer)
+        self._file.flush()
+        checksum.update(trailer)
+        self.size, self.sha256 = self._file.tell(), checksum.hexdigest()
+        self.is_member_database = True
 
     def _judge_beginning(self) -> None:
         if wrong := wrong_beginning(self._first):

@@ -10,10 +10,14 @@ from clusters.snapshots.pages import HEAD_BYTES, mapped, newest_meta, read_meta
 FIELD = "file"
 # So many bytes tell what it is.
 BEGINNING = 512
+MEMBER_DATABASE = "member_database"
+_UNSUPPORTED = {b"7z\xbc\xaf": "7z", b"Rar!": "rar", b"\x04\x22\x4d\x18": "lz4"}
+# static/clusters/js/upload.js has the same signatures.
 _PACKED = {
     b"\x1f\x8b": "gzip",
     b"PK\x03\x04": "zip",
     b"\x28\xb5\x2f\xfd": "zstd",
+    b"\x50\x2a\x4d\x18": "zstd",  # pzstd begins with a skippable frame
     b"\xfd7zXZ\x00": "xz",
     b"BZh": "bzip2",
 }
@@ -24,21 +28,28 @@ def refuse(code: str, text: Text) -> SpecError:
     return SpecError([Problem(field=FIELD, code=code, text=text)])
 
 
+def packing_of(first: bytes) -> str:
+    """The compression or archive format of a file that begins so; empty for none."""
+    if first.startswith(_TAR, _TAR_AT):
+        return "tar"
+    signs = (_PACKED | _UNSUPPORTED).items()
+    return next((name for sign, name in signs if first.startswith(sign)), "")
+
+
+def unsupported(packing: str | Text) -> SpecError:
+    text = say(
+        "The file is packed ({how}). Unpack it, and upload the snapshot in it.",
+        how=packing,
+    )
+    return refuse("file_packed", text)
+
+
 def wrong_beginning(first: bytes) -> SpecError | None:
     """Why nothing that begins like this is a snapshot; None when it may be one."""
     if not first:
         return refuse("file_empty", say("The file is empty."))
-    packed = next(
-        (name for sign, name in _PACKED.items() if first.startswith(sign)), ""
-    )
-    if first[_TAR_AT : _TAR_AT + len(_TAR)] == _TAR:
-        packed = "tar"
-    if packed:
-        text = say(
-            "The file is packed ({how}). Unpack it, and upload the snapshot in it.",
-            how=packed,
-        )
-        return refuse("file_packed", text)
+    if packing := packing_of(first):
+        return unsupported(packing) if packing in _UNSUPPORTED.values() else None
     if first.lstrip()[:1] == b"{":
         text = say(
             "This describes a snapshot, but has none of its data. Upload the .db file "
@@ -65,10 +76,12 @@ def wrong_end(path: Path) -> SpecError:
         return refuse("snapshot_cut", text)
     if size % meta.page_size == 0:
         text = say(
-            "This is the database of a member (member/snap/db), which lacks its newest "
-            "writes. Let the member run, and use: etcdctl snapshot save FILE"
+            "This is a member's database (member/snap/db), not a snapshot. It has no "
+            "checksum, and writes that are only in the member's WAL will be missing. "
+            "If the member still runs, use: etcdctl snapshot save FILE"
         )
-        return refuse("member_database", text)
+        warning = Problem(field=FIELD, code=MEMBER_DATABASE, text=text, can_accept=True)
+        return SpecError([warning])
     text = say(
         "The checksum of the file is wrong: it was changed after etcd had written it. "
         "Copy it again, or take another one."

@@ -69,7 +69,8 @@ def _kept(request: HttpRequest, passing: Passing) -> HttpResponse:
     if not passing.file_name:
         none = Problem(field="file", code="file_missing", text=say("Choose a file."))
         raise SpecError([none])
-    row = passing.upload.keep(name=name, file=passing.file_name)
+    accept = request.POST.getlist("accept")
+    row = passing.upload.keep(name=name, file=passing.file_name, accept=accept)
     return redirect("snapshot_restore", snapshot_id=row.pk)
 
 
@@ -78,6 +79,7 @@ def _form(request: HttpRequest, error: SpecError | None = None) -> HttpResponse:
     context = {
         "notes": {problem.field: translate(problem.text) for problem in problems},
         "name": words(request.POST, "name") if error else "",
+        "accepted": request.POST.getlist("accept") if error else (),
     }
     template = "snapshots/_upload.html" if is_part(request) else "snapshots/upload.html"
     return render(request, template, context, status=INVALID if error else 200)

@@ -50,6 +50,7 @@ def test_the_workers_look_at_the_folder_keeps_it(upload, home):
         ("/mnt/shop-2026-12-18T14-00-00Z-r28114.db", "shop"),
         ("etcd-snapshot-server-1-1766412000", "etcd-snapshot-server-1-1766412000"),
         ("Backup vom 3. März.db", "backup-vom-3-m-rz"),
+        ("shop-2026-12-18T14-00-00Z-r28114-2.db.tar.gz", "shop"),
         ("1.db", "uploaded"),
         ("", "uploaded"),
     ],

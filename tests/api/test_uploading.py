@@ -5,7 +5,7 @@ import gzip
 import pytest
 
 from clusters.models import Cluster, Restriction, Snapshot
-from tests.samples import KEYS, REVISION, sample
+from tests.samples import KEYS, REVISION, database, sample
 
 
 @pytest.fixture(autouse=True)
@@ -27,7 +27,8 @@ def test_the_answer_is_the_snapshot(api):
     ("path", "content", "field", "code"),
     [
         ("/snapshots/", b"", "file", "file_empty"),
-        ("/snapshots/", gzip.compress(sample()), "file", "file_packed"),
+        ("/snapshots/", gzip.compress(sample())[:-9], "file", "archive_damaged"),
+        ("/snapshots/", database(), "file", "member_database"),
         ("/snapshots/", sample()[:-100], "file", "snapshot_cut"),
         ("/snapshots/?name=A+B", sample(), "name", "name_invalid"),
         ("/snapshots/?nme=a", sample(), "nme", "unknown_field"),

@@ -1,12 +1,14 @@
 """Somebody uploads a snapshot, and sees how far it is."""
 
+import gzip
+import os
 import re
 
 import pytest
 from playwright.sync_api import expect
 
 from clusters.models import Snapshot
-from tests.samples import sample, sealed
+from tests.samples import database, sample, sealed, tar_of
 
 pytestmark = pytest.mark.usefixtures("docker")
 PATH = "/snapshots/upload/"
@@ -61,3 +63,14 @@ def test_a_large_file_of_another_kind_is_refused_at_once(tab, tmp_path):
     send(page, other)
     expect(page.locator("#notes-file")).to_contain_text("This is no snapshot of etcd.")
     expect(page.get_by_role("button", name="Upload")).to_be_enabled()
+
+
+def test_an_archived_data_directory_is_sent_whole_and_needs_consent(tab, file):
+    files = {"member/wal/0.wal": os.urandom(200_000), "member/snap/db": database()}
+    file.write_bytes(gzip.compress(tar_of(files)))
+    page = tab.open(PATH)
+    send(page, file)
+    expect(page.locator("#notes-file")).to_contain_text("WAL will be missing")
+    page.get_by_label("Also accept").check()
+    page.get_by_role("button", name="Upload").click()
+    expect(page).to_have_url(re.compile(r"/restore/$"))

@@ -1,12 +1,13 @@
 """A snapshot from elsewhere, taken in by a shell."""
 
+import fcntl
 import io
 from types import SimpleNamespace
 
 import pytest
 
 from clusters.models import Cluster, Snapshot
-from tests.samples import KEYS, REVISION, sample
+from tests.samples import KEYS, REVISION, database, sample
 
 
 @pytest.fixture(autouse=True)
@@ -56,3 +57,19 @@ def test_a_new_cluster_takes_a_version_size_ports_and_options(manage, tmp_path, 
     spec = Cluster.objects.get().to_spec()
     assert (spec.version, spec.options) == ("3.6.17", {"max_wals": 7})
     assert [(m.client_port, m.peer_port) for m in spec.members] == [(14001, 14002)]
+
+
+def test_a_data_directory_is_taken_after_a_warning(manage, tmp_path):
+    folder = tmp_path / "shop.etcd"
+    (folder / "member/snap").mkdir(parents=True)
+    command = ("upload_snapshot", str(folder))
+    assert "no readable member/snap/db" in manage(*command).err
+    (folder / "member/snap/db").write_bytes(database())
+    warned = manage(*command)
+    assert (warned.code, "--accept member_database" in warned.err) == (2, True)
+    with (folder / "member/snap/db").open() as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        assert "A running member" in manage(*command, "--accept=member_database").err
+    assert not Snapshot.objects.exists()
+    row = manage(*command, "--accept=member_database", "--json").json()
+    assert (row["cluster"], row["keys"], row["is_sound"]) == ("shop", KEYS, False)

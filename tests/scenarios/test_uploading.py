@@ -1,20 +1,25 @@
 """What `etcdctl snapshot save` has written elsewhere becomes a cluster of the panel."""
 
 import json
+import subprocess
+import tarfile
 import urllib.request
 
 import pytest
 
+from tests import parts
+from tests.ports import free_ports
 from tests.samples import KEYS, LINES, sample
 from tests.scenarios.changing import ask
 from tests.scenarios.meeting import KINDS
 from tests.scenarios.test_restoring import keys
+from tests.up.panels import until
 
 
-def upload(driven, content):
+def upload(driven, content, query=""):
     """The body is the file alone, as `curl --data-binary` sends it."""
     request = urllib.request.Request(
-        f"http://127.0.0.1:{driven.panel.port}/api/v1/snapshots/",
+        f"http://127.0.0.1:{driven.panel.port}/api/v1/snapshots/{query}",
         data=content,
         headers={"Authorization": f"Bearer {driven.token}"},
     )
@@ -42,3 +47,48 @@ def test_a_snapshot_from_elsewhere_is_tested_and_becomes_a_cluster(
     cluster = driven.get(f"/clusters/{name}/")
     assert cluster["version"].startswith(f"{line}."), cluster["version"]
     assert cluster["verdict"]["state"] == "healthy", json.dumps(cluster["verdict"])
+
+
+def archived_data_directory(line, folder):
+    """Of a stopped member that has key-1 and key-2, after a delete and a compaction."""
+    tools, data = parts.etcd_dir(line), folder / "default.etcd"
+    client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+    flags = [
+        f"--data-dir={data}",
+        f"--listen-client-urls={client}",
+        f"--advertise-client-urls={client}",
+        f"--listen-peer-urls={peer}",
+    ]
+
+    def etcdctl(words):
+        command = [tools / "etcdctl", f"--endpoints={client}", *words.split()]
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+    with subprocess.Popen([tools / "etcd", *flags], stderr=subprocess.DEVNULL) as etcd:
+        try:
+            until(lambda: etcdctl("put key-0 v"))
+            for words in ("put key-1 v", "del key-0", "compact 3", "put key-2 v"):
+                assert etcdctl(words)
+        finally:
+            etcd.terminate()
+    with tarfile.open(folder / "data.tgz", "w:gz", compresslevel=1) as archive:
+        archive.add(data, data.name)
+    return (folder / "data.tgz").read_bytes()
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("host", KINDS)
+@pytest.mark.parametrize("line", LINES)
+def test_a_data_directory_is_tested_and_becomes_a_cluster(
+    met, line, host, name, tmp_path
+):
+    driven = met.driven
+    archive = archived_data_directory(line, tmp_path)
+    row = upload(driven, archive, "?accept=member_database")
+
+    ask(driven, "POST", f"/snapshots/{row['id']}/prove/")
+    assert driven.get(f"/snapshots/{row['id']}/")["manifest"]["proof"]["sound"]
+
+    body = {"name": name, "hosts": [host], "size": 1}
+    ask(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
+    assert keys(driven, name) == {b"key-1", b"key-2"}

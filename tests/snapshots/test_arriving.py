@@ -1,6 +1,5 @@
 """A file from elsewhere is taken in, or refused as soon as it can be told."""
 
-import gzip
 import json
 import os
 import signal
@@ -61,8 +60,8 @@ def test_a_snapshot_of_each_line_is_taken_in(tmp_path, line):
     ("code", "content"),
     [
         ("file_empty", b""),
-        ("file_packed", gzip.compress(sample())),
-        ("file_packed", b"PK\x03\x04" + bytes(600)),
+        ("file_packed", b"7z\xbc\xaf\x27\x1c"),
+        ("archive_damaged", b"PK\x03\x04" + bytes(600)),
         ("file_describes", json.dumps(manifest().as_json()).encode()),
         ("no_snapshot", b"just a text"),
         ("no_snapshot", bytes(4096)),

@@ -44,17 +44,19 @@ class Snapshots(snapshots.Snapshots):
         operation_id="upload_snapshot",
         summary="Upload a snapshot that was made elsewhere",
         description="The body is the file that `etcdctl snapshot save` has written, as "
-        "it is. It can be restored as a new cluster.",
+        "it is or in gzip, zstd, xz, bzip2, zip or tar (at most 32 GB unpacked). "
+        "It can be restored as a new cluster.",
         parameters=[UploadQuery],
         request={"application/octet-stream": OpenApiTypes.BINARY},
         responses={201: SnapshotAnswer},
     )
     def post(self, request: Request) -> Response:
-        name = asked(request, UploadQuery)["name"]
+        query = asked(request, UploadQuery)
+        name = query["name"]
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with actions.upload_snapshot(self.asker(), name=name, size=size) as upload:
             while piece := request.read(_PIECE_BYTES):
                 upload.write(piece)
-            row = upload.keep()
+            row = upload.keep(accept=[query["accept"]] if "accept" in query else [])
         answer = shown(SnapshotAnswer, queries.snapshot_row(row.pk))
         return Response(answer, status=status.HTTP_201_CREATED)

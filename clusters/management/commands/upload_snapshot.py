@@ -10,6 +10,8 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.management.asking import Exit, PanelCommand
+from clusters.management.consent import with_consent
+from clusters.management.data_directory import database_path
 from clusters.management.files import STANDARD_INPUT, pieces_of
 from clusters.management.snapshots import snapshot_table
 from clusters.models.operation import Via
@@ -22,20 +24,35 @@ class Command(PanelCommand):
     examples = ("etcd-snapshot-1766412000 --name shop", "- --name shop")
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("file", help=_("the file, or - for the standard input"))
+        parser.add_argument(
+            "file",
+            help=_("a snapshot, an archive, a data directory, or - for standard input"),
+        )
         parser.add_argument(
             "--name",
             default="",
             help=_("name of the cluster that it is of (default: from the file's)"),
+        )
+        parser.add_argument(
+            "--accept",
+            action="append",
+            default=[],
+            metavar="CODE",
+            help=_("member_database: accept that the newest writes may be missing"),
         )
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         called = "" if given.file == STANDARD_INPUT else given.file
         with actions.upload_snapshot(asker, name=given.name) as upload:
-            for piece in pieces_of(given.file, field="file"):
+            for piece in pieces_of(database_path(given.file), field="file"):
                 upload.write(piece)
-            kept = upload.keep(file=called)
+            kept = with_consent(
+                self,
+                given,
+                lambda codes: upload.keep(file=called, accept=codes),
+                _("Upload it anyway? [y/N] "),
+            )
         row = queries.snapshot_row(kept.pk)
         if given.json:
             self.print_json(asdict(row))

@@ -3,17 +3,26 @@
 import { apply } from "./fragments.js";
 
 const INVALID = 422;
-// What the panel needs to say what a file is, and where a database of etcd has its sign.
+// What the panel needs to say what a file is.
 const BEGINNING = 65536;
-const SIGN = [0xed, 0xda, 0x0c, 0xed];
-const SIGN_AT = 16;
+// Offset and signature of the formats that the panel reads (snapshots/strangers.py).
+const SIGNATURES = [
+  [16, "\xed\xda\x0c\xed"], // etcd's database
+  [0, "\x1f\x8b"], // gzip
+  [0, "PK\x03\x04"], // zip
+  [0, "\x28\xb5\x2f\xfd"], // zstd
+  [0, "\x50\x2a\x4d\x18"], // pzstd
+  [0, "\xfd7zXZ\x00"], // xz
+  [0, "BZh"], // bzip2
+  [257, "ustar"], // tar
+];
 
 const form = document.getElementById("upload");
 const part = (selector) => form.querySelector(selector);
 
 async function mayBeSnapshot(file) {
-  const bytes = new Uint8Array(await file.slice(SIGN_AT, SIGN_AT + SIGN.length).arrayBuffer());
-  return SIGN.every((byte, place) => bytes[place] === byte);
+  const head = String.fromCharCode(...new Uint8Array(await file.slice(0, 512).arrayBuffer()));
+  return SIGNATURES.some(([offset, signature]) => head.startsWith(signature, offset));
 }
 
 // Of anything else the beginning is enough for a refusal that says what it is.

@@ -1,0 +1,212 @@
+"""Stream the one etcd database out of a compressed file or an archive.
+
+Formats are recognized by content. Names in an archive are never used as paths.
+"""
+
+import bz2
+import gzip
+import io
+import lzma
+import re
+import sys
+import tarfile
+import tempfile
+import zipfile
+import zlib
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from pathlib import Path
+from typing import IO, Any
+
+from clusters.core.errors import SpecError
+from clusters.core.text import quote, say
+from clusters.disk import refusals_told
+from clusters.snapshots.pages import read_meta
+from clusters.snapshots.strangers import BEGINNING, packing_of, refuse, unsupported
+
+if sys.version_info >= (3, 14):
+    from compression import zstd
+else:
+    from backports import zstd
+
+MAX_UNPACKED_BYTES = 32 * 1024**3
+MAX_ENTRIES = 10_000
+MAX_LAYERS = 4
+_PIECE_BYTES = 1 << 18
+# tarfile reads an extended header into memory, whatever size it declares.
+_MAX_HEADER_BYTES = 1 << 20
+_DECOMPRESSORS: Mapping[str, Callable[[Any], Any]] = {
+    "gzip": gzip.open,
+    "bzip2": bz2.open,
+    "xz": lzma.open,
+    "zstd": zstd.open,
+}
+# zipfile does not bound the output of one read with the other methods.
+_ZIP_METHODS = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)
+_ZIP_ENCRYPTED = 0x1
+_READ_ERRORS = (
+    EOFError,
+    IndexError,
+    OSError,
+    OverflowError,
+    RuntimeError,
+    ValueError,
+    lzma.LZMAError,
+    tarfile.TarError,
+    zipfile.BadZipFile,
+    zlib.error,
+    zstd.ZstdError,
+)
+# Left beside a member's `db` by a defragmentation or a transfer from the leader.
+_TEMPORARY = re.compile(r"(^|/)snap/(db\.tmp[.\d]*|tmp\d+|[0-9a-f]{16}\.snap\.db)$")
+
+
+class _Stream(io.RawIOBase):
+    """Unpacked data that counts what is read. `head` is its beginning."""
+
+    def __init__(self, source: IO[bytes], count: Callable[[int], None]) -> None:
+        self._source = source
+        self.head = self._unread = source.read(BEGINNING)
+        self.header_budget: int | None = None
+        self._count = count
+
+    def read(self, size: int = -1) -> bytes:
+        size = _PIECE_BYTES if size < 0 else size
+        piece, self._unread = self._unread[:size], self._unread[size:]
+        piece += self._source.read(size - len(piece))
+        self._count(len(piece))
+        if self.header_budget is not None:
+            self.header_budget -= len(piece)
+            if self.header_budget < 0:
+                raise tarfile.ReadError("header too large")
+        return piece
+
+    def pieces(self) -> Iterator[bytes]:
+        return iter(self.read, b"")
+
+    def drain(self) -> None:
+        while self.read():
+            pass
+
+
+class Unpacker:
+    """Reads one upload.
+
+    A zip inside another layer is first copied to `scratch`, because its index is at
+    its end. `check_disk` raises when there is no more room for that.
+    """
+
+    def __init__(self, scratch: Path, check_disk: Callable[[], None]) -> None:
+        self._scratch = scratch
+        self._check_disk = check_disk
+        self._bytes_by_layer: Counter[int] = Counter()
+        self._entries = 0
+        self._found: str | None = None
+
+    def database(self, file: IO[bytes]) -> Iterator[bytes]:
+        """Its pieces. SpecError, even after the last, unless there is exactly one."""
+        try:
+            yield from self._search(file, "", 0)
+        except _READ_ERRORS as error:
+            text = say(
+                "The archive is damaged or incomplete ({why}). Copy it again.",
+                why=quote(str(error), 120),
+            )
+            raise refuse("archive_damaged", text) from error
+        if self._found is None:
+            text = say("The archive contains no etcd snapshot and no member/snap/db.")
+            raise refuse("no_snapshot", text)
+
+    def _search(self, source: IO[bytes], name: str, layer: int) -> Iterator[bytes]:
+        if layer > MAX_LAYERS:
+            raise _over_limit()
+        stream = _Stream(source, partial(self._count_bytes, layer))
+        packing = packing_of(stream.head)
+        if packing == "tar":
+            yield from self._tar(stream, layer + 1)
+        elif packing == "zip" and layer == 0:
+            yield from self._zip(source, layer + 1)
+            return
+        elif packing == "zip":
+            yield from self._nested_zip(stream, layer + 1)
+        elif packing in _DECOMPRESSORS:
+            with _DECOMPRESSORS[packing](stream) as inner:
+                yield from self._search(inner, name, layer + 1)
+        elif read_meta(stream.head) and not _TEMPORARY.search(name):
+            self._note_database(name)
+            yield from stream.pieces()
+        stream.drain()  # a decompressor verifies its checksum at the end
+
+    def _tar(self, stream: _Stream, layer: int) -> Iterator[bytes]:
+        stream.header_budget = _MAX_HEADER_BYTES
+        with tarfile.open(fileobj=stream, mode="r|") as archive:
+            for entry in archive:
+                self._count_entry()
+                stream.header_budget = None
+                if entry.isfile() and (inner := archive.extractfile(entry)):
+                    yield from self._search(inner, entry.name, layer)
+                # tarfile keeps every entry until it is closed.
+                entry.name = entry.linkname = ""
+                entry.pax_headers = {}
+                stream.header_budget = _MAX_HEADER_BYTES
+        stream.header_budget = None
+
+    def _nested_zip(self, stream: _Stream, layer: int) -> Iterator[bytes]:
+        with tempfile.TemporaryFile(dir=self._scratch) as copy:
+            for piece in stream.pieces():
+                self._check_disk()
+                with refusals_told(self._scratch):
+                    copy.write(piece)
+            yield from self._zip(copy, layer)
+
+    def _zip(self, file: IO[bytes], layer: int) -> Iterator[bytes]:
+        with zipfile.ZipFile(file) as archive:
+            for entry in archive.infolist():
+                self._count_entry()
+                _check_readable(entry)
+                with archive.open(entry) as inner:
+                    yield from self._search(inner, entry.filename, layer)
+
+    def _note_database(self, name: str) -> None:
+        if self._found is not None:
+            text = say(
+                "The archive contains several databases, such as {first} and {second}. "
+                "Unpack it, and upload one of them.",
+                first=_printable(self._found),
+                second=_printable(name),
+            )
+            raise refuse("archive_ambiguous", text)
+        self._found = name
+
+    def _count_bytes(self, layer: int, count: int) -> None:
+        self._bytes_by_layer[layer] += count
+        if self._bytes_by_layer[layer] > MAX_UNPACKED_BYTES:
+            raise _over_limit()
+
+    def _count_entry(self) -> None:
+        self._entries += 1
+        if self._entries > MAX_ENTRIES:
+            raise _over_limit()
+
+
+def _check_readable(entry: zipfile.ZipInfo) -> None:
+    if entry.flag_bits & _ZIP_ENCRYPTED:
+        raise unsupported(say("zip with a password"))
+    if entry.compress_type not in _ZIP_METHODS:
+        raise unsupported(say("zip with a method other than Deflate"))
+
+
+def _printable(name: str) -> str:
+    return "".join(c if c.isprintable() else "?" for c in name[-120:])
+
+
+def _over_limit() -> SpecError:
+    text = say(
+        "The archive exceeds a limit: {size} GB unpacked, {entries} entries or "
+        "{layers} nested formats. Unpack it, and upload the snapshot alone.",
+        size=MAX_UNPACKED_BYTES // 1024**3,
+        entries=MAX_ENTRIES,
+        layers=MAX_LAYERS,
+    )
+    return refuse("archive_too_large", text)
