@@ -20,6 +20,8 @@ def configuration(level: str) -> dict[str, Any]:
         "loggers": {
             # Django's own handler would print each error twice.
             "django": {"handlers": [], "level": level, "propagate": True},
+            # Failed logins are logged by etcdpanel/throttling.py, one line each.
+            "axes": {"level": "ERROR"},
             **dict.fromkeys(TALKATIVE, quieter),
         },
     }

@@ -82,6 +82,7 @@ INSTALLED_APPS = [
     "rest_framework",
     "drf_spectacular",
     "knox",
+    "axes",
     "csp",
     "clusters",
 ]
@@ -99,6 +100,8 @@ MIDDLEWARE = [
     "django.contrib.auth.middleware.LoginRequiredMiddleware",
     "django.contrib.messages.middleware.MessageMiddleware",
     "django.middleware.clickjacking.XFrameOptionsMiddleware",
+    "etcdpanel.throttling.PasswordAttempts",
+    "axes.middleware.AxesMiddleware",
 ]
 TEMPLATES = [
     {
@@ -151,9 +154,24 @@ DATABASES = {
 # Login
 
 AUTHENTICATION_BACKENDS = [
+    "etcdpanel.throttling.Backend",
     "clusters.admin.rights.OnlyLooks",
     "django.contrib.auth.backends.ModelBackend",
 ]
+# By user name and address together: nobody can lock a user out from elsewhere.
+AXES_LOCKOUT_PARAMETERS = [["username", "ip_address"]]
+AXES_FAILURE_LIMIT = 5
+AXES_COOLOFF_TIME = timedelta(minutes=15)
+AXES_RESET_ON_SUCCESS = True
+AXES_RESET_COOL_OFF_ON_FAILURE_DURING_LOCKOUT = False
+AXES_CLIENT_IP_CALLABLE = "etcdpanel.throttling.client_address"
+AXES_LOCKOUT_CALLABLE = "etcdpanel.throttling.locked_out"
+# Axes stores the posted form, without "password" and these.
+AXES_SENSITIVE_PARAMETERS = [
+    *("old_password", "new_password1", "new_password2", "csrfmiddlewaretoken")
+]
+AXES_DISABLE_ACCESS_LOG = True  # a row for each successful login, never deleted
+AXES_ENABLE_ADMIN = False
 LOGIN_URL = LOGOUT_REDIRECT_URL = "login"
 LOGIN_REDIRECT_URL = "/"
 _PASSWORDS = "django.contrib.auth.password_validation"
