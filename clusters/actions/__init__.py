@@ -1,5 +1,6 @@
 """Everything one may ask; form, admin site, REST and command line all call this."""
 
+from clusters.actions.adoption import adopt_members
 from clusters.actions.asking import Asker
 from clusters.actions.checks import start_check
 from clusters.actions.clusters import create_cluster, delete_cluster
@@ -62,6 +63,7 @@ __all__ = [
     "accept_engine",
     "add_external_store",
     "add_place",
+    "adopt_members",
     "cancel_operation",
     "change_cluster",
     "change_key",

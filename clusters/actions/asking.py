@@ -11,6 +11,7 @@ from typing import Any
 from django.contrib.auth.models import User
 from django.db import IntegrityError, transaction
 
+from clusters.actions.finding import refuse_outdated
 from clusters.actions.ringing import ring_operation
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
 from clusters.core.text import say
@@ -118,6 +119,8 @@ def start(
     """
     name = cluster if isinstance(cluster, str) else cluster.name
     refuse_while_busy(name)
+    if isinstance(cluster, Cluster):
+        refuse_outdated(cluster, kind)
     try:
         with transaction.atomic():
             operation = Operation.open_for(

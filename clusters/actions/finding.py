@@ -1,8 +1,9 @@
 """The cluster that a request names, as whoever asks has seen it."""
 
+from clusters.core import outdated
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
-from clusters.models import Cluster
+from clusters.models import Cluster, Observation
 
 
 def find_cluster(name: str) -> Cluster:
@@ -17,6 +18,14 @@ def no_such_cluster(name: str) -> NotFoundError:
         say("There is no cluster named {name}.", name=name[:60]),
         code="no_such_cluster",
     )
+
+
+def refuse_outdated(cluster: Cluster, kind: str) -> None:
+    """ConflictError if the last check found the definition outdated. The worker checks
+    again before it changes anything."""
+    found = Observation.outdated(cluster)
+    if found is not None and found.blocks(kind):
+        raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
 
 
 def refuse_old(cluster: Cluster, generation: int | None) -> None:

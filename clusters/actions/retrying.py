@@ -1,6 +1,7 @@
 """Ask again for what an operation did not finish."""
 
 import uuid
+from datetime import datetime
 from functools import partial
 
 from clusters.actions.asking import Asker, authorise, key_reused, once, start
@@ -108,6 +109,13 @@ def _refuse_spent(old: Operation, cluster: Cluster) -> None:
 
 def _refuse_superseded(old: Operation) -> None:
     """What a later operation finished must not be begun, or taken back, again."""
+    adopted_at = old.cluster.adopted.get("at") if old.cluster else None
+    if adopted_at and old.created_at < datetime.fromisoformat(adopted_at):
+        raise ConflictError(
+            say("This operation was requested before the members were adopted."),
+            code="superseded",
+            advice=say("Request it again if it is still needed."),
+        )
     later = old.overtaken_by()
     if later is not None:
         raise ConflictError(

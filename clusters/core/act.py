@@ -19,6 +19,7 @@ class Offer(StrEnum):
     RESUME = "resume"
     RETRY = "retry"
     ACCEPT = "accept"
+    ADOPT = "adopt"
     DELETE = "delete"
     REPLACE = "replace"
     RECOVER = "recover"

@@ -12,6 +12,10 @@ from clusters.core.verdict import MemberNow, Verdict
 _MOST_NAMES = 3
 _COMPACT = say("Compact and defragment")
 _THREATS: Mapping[Code, tuple[Text, Text]] = {
+    Code.DEFINITION_OUTDATED: (
+        say("The definition is outdated"),
+        say("Adopt the running members"),
+    ),
     Code.CORRUPT: (
         say("The members' data differ"),
         say("Compare the members' hashes"),
@@ -108,7 +112,10 @@ def brief(
 def _threat(judged: Verdict, concerns: Sequence[Concern]) -> Brief:
     """Without a quorum its members come first, unless others are at their ports."""
     found = next((one.code for one in concerns if one.is_threat), None)
-    leads = judged.state == ClusterState.DEGRADED or found == Code.STRANGER
+    leads = judged.state == ClusterState.DEGRADED or found in {
+        Code.STRANGER,
+        Code.DEFINITION_OUTDATED,
+    }
     return Brief(*_THREATS[found]) if found and leads else Brief()
 
 

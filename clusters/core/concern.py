@@ -10,6 +10,7 @@ from clusters.core.text import NOTHING, Text
 class Code(StrEnum):
     """A concern in one word, for programs; the first ones are the worst."""
 
+    DEFINITION_OUTDATED = "definition_outdated"
     CORRUPT = "corrupt"
     DIFFERS = "differs"
     DATA_REMOVED = "data_removed"

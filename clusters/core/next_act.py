@@ -29,6 +29,12 @@ def next_act(now: Situation) -> Act | None:
         return Act(offer=Offer.WATCH, words=OPERATIONS[now.running].watch)
     if now.state in _FINE:
         return None
+    return _remedy(now)
+
+
+def _remedy(now: Situation) -> Act | None:
+    if now.code == Code.DEFINITION_OUTDATED:
+        return Act(offer=Offer.ADOPT, words=say("Review the differences"))
     if now.unfinished == "delete":
         does = say("Removes what is left of the cluster, with its data.")
         return Act(offer=Offer.RETRY, words=say("Retry the delete"), does=does)

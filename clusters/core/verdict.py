@@ -15,6 +15,13 @@ from clusters.core.text import NOTHING, Text, quote, say, say_count
 from clusters.core.topology import quorum
 
 _SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
+_FROM_THE_DEFINITION = {
+    Code.DEFINITION_OUTDATED,
+    Code.OTHER_ID,
+    Code.STRANGER,
+    Code.DATA_ANEW,
+    Code.DATA_REMOVED,
+}
 _HOW: Mapping[MemberStatus, Text] = {
     MemberStatus.UNSTARTED: say("stopped"),
     MemberStatus.UNREACHABLE: say("does not answer"),
@@ -84,6 +91,15 @@ def verdict(
     why = _who_is_down(down)
     do = _way_back(members, down, restarts=restarts)
     first = next((one for one in concerns if one.is_threat), None)
+    if first is not None and first.code == Code.DEFINITION_OUTDATED:
+        # Counts and advice that follow from the definition would mislead.
+        return Verdict(
+            state=ClusterState.DEGRADED if state in _SERVING else state,
+            what=first.what,
+            do=first.do,
+            code=first.code.value,
+            notes=tuple(c for c in concerns if c.code not in _FROM_THE_DEFINITION),
+        )
     if first is None or (state not in _SERVING and first.code != Code.STRANGER):
         wrong = (one.code.value for one in concerns if one.code != Code.LOGGED_IN)
         code = next(wrong, "")

@@ -115,6 +115,17 @@ def planned_by_another(journal: Journal) -> None:
     _give_up(journal, State.NEEDS_OPERATOR, problem)
 
 
+def outdated(journal: Journal, problem: Failed) -> None:
+    """The definition is outdated, so the operation neither continues nor rolls back."""
+
+    def entry_of(row: Operation) -> Entry:
+        state = State.NEEDS_OPERATOR if row.touched else State.REJECTED
+        return _end(row, state, problem)
+
+    journal.decide(entry_of)
+    _observe(journal.operation, {})
+
+
 def errored(journal: Journal) -> None:
     """End after a bug in the panel, which is never blamed on the user."""
     problem = Failed(

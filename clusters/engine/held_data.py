@@ -43,7 +43,10 @@ def with_data(
 def has_formed(cluster: Cluster) -> bool:
     """Also true if only the write check of its create failed."""
     made = Operation.objects.filter(cluster=cluster, kind=Kind.CREATE)
-    return made.filter(Q(state=State.SUCCEEDED) | Q(code=WRITES_BLOCKED)).exists()
+    return (
+        bool(cluster.adopted)
+        or made.filter(Q(state=State.SUCCEEDED) | Q(code=WRITES_BLOCKED)).exists()
+    )
 
 
 def _volumes(

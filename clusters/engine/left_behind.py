@@ -12,7 +12,7 @@ from clusters.core.names import instance_name
 from clusters.core.operations import kinds
 from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver
-from clusters.engine import wiring
+from clusters.engine import provenance, wiring
 from clusters.models import Cluster, Host, Installation, Operation
 from clusters.models.operation import ACTIVE
 
@@ -46,6 +46,8 @@ def _end(cluster: Cluster, spec: ClusterSpec, name: str, driver: Driver) -> None
         return
     if seen.id == _id_now(spec, name) or _is_moving(cluster):
         return
+    if provenance.unrecorded(cluster, [seen]):
+        return  # a newer member that this database does not know
     driver.remove_instance(seen.id)
     log.warning("The old member %s was ended: its cluster went on.", seen.name)
 

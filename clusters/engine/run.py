@@ -13,6 +13,7 @@ from clusters.engine.lease import LeaseLostError
 from clusters.engine.lease.owner import current_owner, is_alive
 from clusters.engine.lease.presence import Presence
 from clusters.engine.lease.takeover import free_if_left
+from clusters.engine.outdated import DefinitionGuard, OutdatedError
 from clusters.engine.planning import freeze_plan
 from clusters.engine.runner import StepRunner
 from clusters.models import Operation
@@ -67,6 +68,8 @@ def _advance(journal: Journal) -> None:
         _work(journal)
     except LeaseLostError:
         raise
+    except OutdatedError as error:
+        endings.outdated(journal, error.failure)
     except (OperationalError, InterfaceError) as error:
         # Not an error: the next attempt observes everything again, as after a crash.
         log.warning(
@@ -83,9 +86,11 @@ def _work(journal: Journal) -> None:
     if journal.operation.crashes >= MOST_CRASHES:
         endings.poisoned(journal)
         return
+    guard = DefinitionGuard(journal.operation)
+    guard.check()
     if journal.operation.plan is None:
         freeze_plan(journal)
     elif journal.operation.plan_version != PLAN_VERSION:
         endings.planned_by_another(journal)
         return
-    StepRunner(journal).work()
+    StepRunner(journal, guard).work()

@@ -20,6 +20,7 @@ from clusters.engine.execute import execute
 from clusters.engine.job import Job, Tools
 from clusters.engine.journal import Asked, Journal, failure, failure_of
 from clusters.engine.limits import limit_of
+from clusters.engine.outdated import DefinitionGuard
 from clusters.engine.steps.health import late
 from clusters.engine.tickets import with_result
 from clusters.models import Operation, StepRecord
@@ -46,7 +47,8 @@ LOOKS_FIRST = {
 class StepRunner:
     """Runs steps until the operation ends, must wait, or its time is used up."""
 
-    def __init__(self, journal: Journal) -> None:
+    def __init__(self, journal: Journal, definition: DefinitionGuard) -> None:
+        self.definition = definition
         self.journal = journal
         self.spec = spec_of(journal.operation)
         self.tools: Tools = wiring.tools_for(self.spec)
@@ -204,7 +206,7 @@ class StepRunner:
             tools=self.tools,
             operation=str(self.journal.operation.pk),
             fence=self.journal.operation.fence,
-            guard=self.journal.lease.check,
+            guard=lambda: self._guard(record),
             stop=self.stopping.is_set,
             progress=lambda numbers: self._note_progress(record, numbers),
             images=self._images(),
@@ -215,6 +217,10 @@ class StepRunner:
             formed=self.journal.operation.rules.has_data,
             waited=self._since_start(record).total_seconds(),
         )
+
+    def _guard(self, record: StepRecord) -> None:
+        self.definition.check_step(record.to_step())
+        self.journal.lease.check()
 
     def _images(self) -> dict[str, str]:
         plan = self.journal.operation.plan or {}

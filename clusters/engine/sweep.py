@@ -119,7 +119,7 @@ def _watched() -> QuerySet[Cluster]:
 
 def _look_at(cluster: Cluster) -> bool:
     seen = watch.observe_cluster(cluster)
-    if cluster.hands_off:
+    if cluster.hands_off or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()
     if names := _to_bring_back(cluster, spec, seen):

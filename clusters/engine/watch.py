@@ -25,12 +25,13 @@ from clusters.core.observed import (
     ObservedCluster,
     RunState,
 )
+from clusters.core.outdated import CONCERN
 from clusters.core.reached import Reached
 from clusters.core.space import space_of
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.core.verdict import MemberNow, verdict
-from clusters.engine import left_behind, orphans, space_samples, wiring
+from clusters.engine import left_behind, orphans, outdated, space_samples, wiring
 from clusters.engine.belonging import hear, known_id
 from clusters.engine.held_data import has_formed, with_data
 from clusters.engine.job import Tools
@@ -95,6 +96,8 @@ def observe_cluster(
     _rejoin(spec, tools, seen)
     all_heard = heard.keys() >= {member.name for member in spec.peers}
     said = heard if all_heard else probe_members(spec, tools)
+    if outdated.store_adopted_ids(cluster, spec, seen, said):
+        spec = cluster.to_spec()
     ours = hear(cluster, spec, seen, said)
     if Observation.began_at(cluster.pk) > max(began, previous):
         return seen  # a newer observation was stored meanwhile
@@ -272,6 +275,8 @@ def _judge(
     has_login = bool(cluster.sealed_login) and not is_lost
     login = login_concerns(ours.reports, has_login=has_login, is_lost=is_lost)
     found = (*concerns(spec, ours, known, emptied, reached, odd), *login)
+    stale = outdated.observe(cluster, spec, seen, ours.reports)
+    found = (CONCERN, *found) if stale else found
     is_whole = all(member.serves for member in members)
     restarts = is_whole or _restarts(cluster)
     judged = verdict(members, found, restarts=restarts)
@@ -289,7 +294,10 @@ def _judge(
         "odd": odd,
         "began_at": began,
         "by_hand": _by_hand(list_drift(spec, ours, known)),
+        "outdated": stale.as_json() if stale else None,
     }
+    if stale and stale.unrecorded:  # nobody changed it by hand
+        facts |= {"drift": [], "by_hand": _by_hand(ListDrift())}
     with transaction.atomic():
         row = Observation.objects.select_for_update().filter(cluster=cluster).first()
         facts |= reached.beside(_reached(row), before).as_facts()

@@ -9,6 +9,7 @@ from django.utils import timezone
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.outdated import Outdated
 from clusters.models.cluster import Cluster, Member
 from clusters.models.host import Host
 from clusters.models.store import Store
@@ -63,6 +64,12 @@ class Observation(models.Model):
         return float(
             (rows.values_list("facts", flat=True).first() or {}).get("began_at", 0)
         )
+
+    @classmethod
+    def outdated(cls, cluster: Cluster) -> Outdated | None:
+        """Set if the last check found the cluster's definition outdated."""
+        row = cls.objects.filter(cluster=cluster).first()
+        return Outdated.of(row.facts, cluster.generation) if row else None
 
     @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:

@@ -24,6 +24,7 @@ from clusters.queries.connecting import ContainerAccess, container_access
 from clusters.queries.members import MemberRow, member_rows
 from clusters.queries.next_acts import next_acts
 from clusters.queries.operations import OperationRow, operation_list
+from clusters.queries.outdated import OutdatedView, outdated_view
 from clusters.queries.texts import stored
 
 
@@ -83,6 +84,7 @@ class ClusterPage(ClusterRow):
     serves: str
     drift: tuple[str, ...]
     can_align: bool
+    outdated: OutdatedView | None
     meeting: MeetingView
     members: tuple[MemberRow, ...]
     operations: tuple[OperationRow, ...]
@@ -128,6 +130,7 @@ def cluster_page(name: str) -> ClusterPage:
         serves=spec.serves,
         drift=tuple(stored(line) for line in facts_of(cluster).get("drift", ())),
         can_align=any((facts_of(cluster).get("by_hand") or {}).values()),
+        outdated=outdated_view(facts_of(cluster), cluster.generation),
         meeting=meeting_of(spec),
         members=members,
         operations=operation_list(cluster_name=name, limit=20)[0],

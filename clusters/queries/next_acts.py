@@ -126,7 +126,7 @@ def _situation(
         commands=told.commands,
         voters=tuple(_voter(m) for m in cluster.members.all() if _votes(m)),
         is_paused=cluster.hands_off,
-        has_formed=not never,
+        has_formed=bool(cluster.adopted) or not never,
         can_accept=found not in {"", cluster.etcd_id} or Reached.of(facts).went_back,
         wants_login=told.wants_login,
         is_shut_out=told.is_shut_out,

@@ -57,7 +57,7 @@ class VerdictAnswer(Answer):
     do = CharField()
     code = CharField(
         help_text="The main problem apart from members that are down: corrupt, "
-        "data_removed, data_anew, no_space, other_id, stranger, "
+        "definition_outdated, data_removed, data_anew, no_space, other_id, stranger, "
         "quota_exceeded, quota_near or auth_on; otherwise empty."
     )
     commands = ListField(
@@ -71,7 +71,8 @@ class NextActAnswer(Answer):
 
     offer = CharField(
         help_text="How it is done: nothing, watch, resume, retry, accept, delete, "
-        "replace, start, free_space, clear_alarms, hosts, member or type (a command)."
+        "adopt, replace, start, "
+        "free_space, clear_alarms, hosts, member or type (a command)."
     )
     words = CharField(help_text="The act, as a short phrase.")
     does = CharField(help_text="What it changes.")
@@ -191,6 +192,13 @@ class OldDataAnswer(Answer):
     since = CharField(help_text="When the member was replaced.")
 
 
+class OutdatedAnswer(Answer):
+    """How the running members differ from an outdated definition."""
+
+    differences = ListField(child=CharField())
+    fingerprint = CharField(help_text="Send it to `adopt/` to adopt exactly these.")
+
+
 class ClusterAnswer(ClusterRowAnswer):
     """A cluster: definition, state and how to connect."""
 
@@ -251,6 +259,7 @@ class ClusterAnswer(ClusterRowAnswer):
         help_text="Somebody has changed etcd's member list by hand; `align/` makes it "
         "and the definition agree."
     )
+    outdated = OutdatedAnswer(allow_null=True)
     meeting = MeetingAnswer()
     members = MemberAnswer(many=True)
     operations = OperationRowAnswer(many=True, help_text="The newest operations.")

@@ -1,0 +1,151 @@
+"""How a cluster differs from an outdated definition, and what adopting it stores."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Self
+
+from clusters.core.adoption import DAYS_KEPT, Found
+from clusters.core.concern import Code, Concern
+from clusters.core.labels import spec_hash
+from clusters.core.operations import OPERATIONS
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import Text, say
+
+CODE = Code.DEFINITION_OUTDATED.value
+CAUSE = say(
+    "The cluster has changes that the panel has no record of. This happens when the "
+    "panel is restored from a backup, or when a copy of it manages the same cluster."
+)
+ADVICE = say(
+    "Adopt the running members on the cluster's page, or with adopt-members. Until "
+    "then the panel does not repair or reconfigure this cluster."
+)
+CONCERN = Concern(code=Code.DEFINITION_OUTDATED, what=CAUSE, do=ADVICE)
+# Operations that only read.
+ALWAYS_ALLOWED = frozenset({"snapshot", "prove"})
+_SETTINGS = ("version", "image", "memory", "cpus", "bind_address", "network")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Outdated:
+    """The result of comparing one `generation` of a definition with the hosts.
+
+    `spec` and `cluster_id` describe what runs. `unrecorded` has the IDs of instances
+    and volumes that the database has no record of. `unidentified` has the volumes of
+    members whose etcd IDs could not be read.
+    """
+
+    generation: int
+    spec: ClusterSpec
+    cluster_id: str
+    differences: tuple[Text, ...]
+    unrecorded: tuple[str, ...]
+    unidentified: tuple[str, ...]
+
+    @property
+    def fingerprint(self) -> str:
+        return spec_hash(self.as_json())
+
+    def blocks(self, kind: str) -> bool:
+        """If members are only missing, a user may have removed them by hand, and may
+        still align, replace or delete: none of these starts a member on old data."""
+        if kind in ALWAYS_ALLOWED:
+            return False
+        return bool(self.unrecorded) or OPERATIONS[kind].has_data
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "generation": self.generation,
+            "spec": self.spec.as_json(),
+            "cluster_id": self.cluster_id,
+            "differences": [line.as_json() for line in self.differences],
+            "unrecorded": list(self.unrecorded),
+            "unidentified": list(self.unidentified),
+        }
+
+    @classmethod
+    def of(cls, facts: Mapping[str, Any], generation: int) -> Self | None:
+        """From a cluster's observation, unless the definition has changed since."""
+        stored = facts.get("outdated")
+        if not stored or stored["generation"] != generation:
+            return None
+        return cls(
+            generation=generation,
+            spec=ClusterSpec.from_json(stored["spec"]),
+            cluster_id=stored["cluster_id"],
+            differences=tuple(map(Text.from_json, stored["differences"])),
+            unrecorded=tuple(stored["unrecorded"]),
+            unidentified=tuple(stored["unidentified"]),
+        )
+
+
+def differences(
+    defined: ClusterSpec, running: ClusterSpec, found: Found, known_id: str
+) -> Iterator[Text]:
+    """One sentence for each difference."""
+    for member in running.members:
+        yield from _of_member(defined, running, member, found)
+    names = {member.name for member in running.members}
+    for member in defined.members:
+        if member.name not in names:
+            yield say("{name} is no longer a member.", name=member.name)
+    if found.cluster_id not in {"", known_id}:
+        yield _changed(say("The cluster ID"), found.cluster_id, known_id)
+    before, now = _settings(defined), _settings(running)
+    for name in sorted(before.keys() | now.keys()):
+        if before.get(name) != now.get(name):
+            yield _changed(name, now.get(name, ""), before.get(name, ""))
+    if running.old_data:
+        yield say(
+            "Unused volumes are deleted {days} days after the adoption: {names}.",
+            days=DAYS_KEPT,
+            names=", ".join(old.volume for old in running.old_data),
+        )
+
+
+def _of_member(
+    defined: ClusterSpec, running: ClusterSpec, member: MemberSpec, found: Found
+) -> Iterator[Text]:
+    name, volume = member.name, running.volume(member)
+    before = next((m for m in defined.members if m.name == name), None)
+    if before is None:
+        yield say("{name} was added on {host}.", name=name, host=member.host)
+        return
+    if len(candidates := found.candidates(name)) > 1:
+        yield say(
+            "{name} has no container or process, and several newer volumes: {names}. "
+            "Unless you first remove all but the current one, it is adopted as lost "
+            "and these volumes are left alone.",
+            name=name,
+            names=", ".join(sorted(one.name for one in candidates)),
+        )
+    elif volume != defined.volume(before):
+        what = say("The volume of {name}", name=name)
+        yield _changed(what, volume, defined.volume(before))
+    elif name in found.members and not found.members[name].is_recorded:
+        yield say("{name} was recreated.", name=name)
+    if _location(member) != _location(before):
+        what = say("The location of {name}", name=name)
+        yield _changed(what, _location(member), _location(before))
+
+
+def _location(member: MemberSpec) -> str:
+    return f"{member.host}:{member.client_port}/{member.peer_port}"
+
+
+def _settings(spec: ClusterSpec) -> dict[str, str]:
+    return {
+        **{name: getattr(spec, name) for name in _SETTINGS},
+        **{name: str(value) for name, value in spec.options.items()},
+        **{f"labels.{name}": value for name, value in spec.labels.items()},
+    }
+
+
+def _changed(what: Text | str, now: str, before: str) -> Text:
+    unset = say("not set")
+    return say(
+        "{what} is {now} (in the definition: {before}).",
+        what=what,
+        now=now or unset,
+        before=before or unset,
+    )

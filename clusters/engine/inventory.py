@@ -1,0 +1,129 @@
+"""List what the hosts have of a cluster, by labels rather than by its definition."""
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from clusters.core.adoption import Found, FoundMember, FoundVolume, member_of_volume
+from clusters.core.errors import BackendError
+from clusters.core.observed import InstanceSeen, ObjectSeen, RunState
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.drivers.base import Driver
+from clusters.engine import provenance, wiring
+from clusters.engine.steps.health import probe_members
+from clusters.models import Cluster, Host, Installation
+
+
+class Inventory:
+    """The member instances and volumes of one cluster on every host of its kind.
+
+    Hosts that were unusable at their last check are not waited for, except `required`.
+    """
+
+    def __init__(self, cluster: Cluster, required: str = "") -> None:
+        self.cluster = cluster
+        self.spec = cluster.to_spec()
+        self.instances: list[tuple[str, InstanceSeen]] = []
+        self._volumes: list[tuple[str, ObjectSeen]] = []
+        self._hosts: dict[str, Host] = {}
+        hosts = Host.objects.filter(kind=cluster.host_kind).order_by("name")
+        for host in hosts.select_related("observation"):
+            self._list(host, is_required=host.name == required)
+        defined = {self.spec.volume(member) for member in self.spec.members}
+        defined |= {old.volume for old in self.spec.old_data}
+        others = [seen for _, seen in self._volumes if seen.name not in defined]
+        instances = [seen for _, seen in self.instances]
+        self.unrecorded = provenance.unrecorded(cluster, [*instances, *others])
+
+    @property
+    def hosts(self) -> Collection[str]:
+        """Those that answered."""
+        return self._hosts.keys()
+
+    def inspect(self) -> Found:
+        """Read the settings of every instance, and probe those that run."""
+        members = {}
+        for host, seen in sorted(self.instances, key=self._precedence):
+            is_recorded = seen.id not in self.unrecorded
+            if is_recorded and not self._is_defined_on(host, seen.member):
+                continue  # a former member on a host that was down
+            config = self._driver(host).instance_config(seen.id)
+            members[seen.member] = FoundMember(
+                host=host, instance=seen, config=config, is_recorded=is_recorded
+            )
+        return Found(
+            members={name: self._probed(one) for name, one in members.items()},
+            volumes=self._found_volumes(members),
+            repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
+        )
+
+    def _list(self, host: Host, *, is_required: bool) -> None:
+        observation = getattr(host, "observation", None)
+        if observation and observation.status != "usable" and not is_required:
+            return
+        driver, mark, name = (
+            wiring.driver_for(host),
+            Installation.mark(),
+            self.spec.name,
+        )
+        try:
+            instances, volumes = driver.find_all(mark), driver.find_volumes(mark)
+        except BackendError:
+            if is_required:
+                raise
+            return
+        self._hosts[host.name] = host
+        self.instances += [
+            (host.name, seen)
+            for seen in instances
+            if seen.belongs_to(mark, name) and seen.member
+        ]
+        self._volumes += [
+            (host.name, seen)
+            for seen in volumes
+            if seen.belongs_to(mark, name) and member_of_volume(name, seen.name)
+        ]
+
+    def _driver(self, host: str) -> Driver:
+        return wiring.driver_for(self._hosts[host])
+
+    def _is_defined_on(self, host: str, member: str) -> bool:
+        return any(defined.name == member for defined in self.spec.on(host))
+
+    def _precedence(self, found: tuple[str, InstanceSeen]) -> tuple[bool, ...]:
+        """A member is found twice if it moved, or if two hosts are one engine."""
+        host, seen = found
+        is_defined = self._is_defined_on(host, seen.member)
+        return seen.id in self.unrecorded, is_defined, host in self.spec.hosts
+
+    def _found_volumes(
+        self, members: dict[str, FoundMember]
+    ) -> tuple[FoundVolume, ...]:
+        """Each once, preferably on the host of its member."""
+        hosts = {member.name: member.host for member in self.spec.members}
+        hosts |= {name: member.host for name, member in members.items()}
+        found: dict[str, FoundVolume] = {}
+        for host, seen in self._volumes:
+            member = member_of_volume(self.spec.name, seen.name)
+            if seen.name not in found or hosts.get(member) == host:
+                is_recorded = seen.id not in self.unrecorded
+                found[seen.name] = FoundVolume(
+                    host=host, name=seen.name, member=member, is_recorded=is_recorded
+                )
+        return tuple(found.values())
+
+    def _probed(self, found: FoundMember) -> FoundMember:
+        if found.instance.state != RunState.RUNNING:
+            return found
+        spec = _alone(self.spec, found)
+        report = probe_members(spec, wiring.tools_for(spec))[found.instance.member]
+        return replace(found, report=report) if report.reachable else found
+
+
+def _alone(spec: ClusterSpec, found: FoundMember) -> ClusterSpec:
+    member = MemberSpec(
+        name=found.instance.member,
+        host=found.host,
+        client_port=found.config.client_port,
+        peer_port=found.config.peer_port,
+    )
+    return replace(spec, members=(member,), bind_address=found.config.bind_address)

@@ -1,0 +1,190 @@
+"""Detect an outdated definition, and keep operations from acting on it."""
+
+import threading
+from collections.abc import Mapping
+
+from django.db import transaction
+
+from clusters.core.adoption import has_left, running_spec
+from clusters.core.errors import BackendError
+from clusters.core.identity import as_hex
+from clusters.core.observed import MemberReport, ObservedCluster, RunState
+from clusters.core.outcome import Failed
+from clusters.core.outdated import (
+    ADVICE,
+    ALWAYS_ALLOWED,
+    CAUSE,
+    CODE,
+    Outdated,
+    differences,
+)
+from clusters.core.plan import Step, StepKind
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import Text
+from clusters.engine import provenance
+from clusters.engine.belonging import known_id
+from clusters.engine.inventory import Inventory
+from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.step import StepState
+
+_CHANGES_HOST = {
+    StepKind.CREATE_MEMBER,
+    StepKind.START_MEMBER,
+    StepKind.STOP_MEMBER,
+    StepKind.REMOVE_MEMBER,
+    StepKind.RESTORE_DATA,
+    StepKind.REMOVE_VOLUME,
+    StepKind.REMOVE_OLD_DATA,
+}
+
+
+class OutdatedError(Exception):
+    """The operation must end without a rollback, which would be as outdated."""
+
+    def __init__(self, evidence: tuple[Text, ...] = ()) -> None:
+        super().__init__(CODE)
+        self.failure = Failed(code=CODE, why=CAUSE, advice=ADVICE, evidence=evidence)
+
+
+class DefinitionGuard:
+    """Compares the definition with the hosts each time a worker claims an operation."""
+
+    def __init__(self, operation: Operation) -> None:
+        self._operation = operation
+        self._checked: set[str] = set()
+        self._lock = threading.Lock()
+
+    def check_step(self, step: Step) -> None:
+        """Before the first change on a host that did not answer earlier."""
+        if step.kind not in _CHANGES_HOST:
+            return
+        host = step.host
+        with self._lock:
+            if host not in self._checked:
+                self.check(host)
+                self._checked.add(host)
+
+    def check(self, required: str = "") -> None:
+        """Raise OutdatedError if the operation must not continue."""
+        operation = self._operation
+        cluster = Cluster.objects.filter(operations=operation).first()
+        if cluster is None or operation.kind in ALWAYS_ALLOWED:
+            return
+        inventory = Inventory(cluster, required)
+        if self._is_suspect(inventory):
+            self._refuse(inventory)
+        self._checked.update(inventory.hosts)
+
+    def _is_suspect(self, inventory: Inventory) -> bool:
+        operation = self._operation
+        if not operation.rules.rolls_back:
+            return bool(inventory.unrecorded) or operation.rules.has_data
+        # The preflight of a create reports leftovers of another cluster of its name.
+        names = {member.name for member in inventory.spec.members}
+        return any(
+            provenance.creator_of(seen) == operation.pk
+            or (operation.touched and seen.member in names)
+            for _, seen in inventory.instances
+            if seen.id in inventory.unrecorded
+        )
+
+    def _refuse(self, inventory: Inventory) -> None:
+        outdated = compare(inventory)
+        if outdated or inventory.unrecorded:
+            raise OutdatedError(outdated.differences if outdated else ())
+
+
+def compare(inventory: Inventory) -> Outdated | None:
+    """None if the definition is current, or if a host stops answering meanwhile."""
+    cluster, spec = inventory.cluster, inventory.spec
+    if not inventory.unrecorded and not _missing(inventory):
+        return None
+    try:
+        found = inventory.inspect()
+    except BackendError:
+        return None
+    have_left = any(has_left(spec, member, found) for member in _missing(inventory))
+    unchanged = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
+    if not (inventory.unrecorded or have_left) or not unchanged.exists():
+        return None
+    running, known = running_spec(spec, found), as_hex(known_id(cluster, spec))
+    return Outdated(
+        generation=cluster.generation,
+        spec=running,
+        cluster_id=found.cluster_id or known,
+        differences=tuple(differences(spec, running, found, known)),
+        unrecorded=tuple(sorted(inventory.unrecorded)),
+        unidentified=() if found.listed else tuple(map(running.volume, running.peers)),
+    )
+
+
+def _missing(inventory: Inventory) -> list[MemberSpec]:
+    """Voters without an instance, except those that this panel began to remove."""
+    present = {seen.member for _, seen in inventory.instances}
+    leaving = StepRecord.objects.filter(
+        operation__cluster=inventory.cluster, kind=StepKind.LEAVE_CLUSTER, fence__gt=0
+    ).exclude(state=StepState.SUCCEEDED)
+    return [
+        member
+        for member in inventory.spec.voters
+        if member.host in inventory.hosts
+        and member.name not in present
+        and not leaving.filter(target=member.name).exists()
+    ]
+
+
+def observe(
+    cluster: Cluster,
+    spec: ClusterSpec,
+    seen: ObservedCluster,
+    reports: Mapping[str, MemberReport],
+) -> Outdated | None:
+    """For the periodic check, which lists the hosts only when there is a reason."""
+    instances = [i for host in seen.hosts.values() for i in host.instances.values()]
+    expected = [m for m in spec.members if seen.hosts[m.host].facts.usable]
+    stopped = Operation.objects.filter(
+        cluster=cluster,
+        code=CODE,
+        finished_at__gt=cluster.adopted.get("at", cluster.created_at),
+    )
+    has_reason = (
+        len(instances) < len(expected)
+        or any(len(report.members) > len(spec.peers) for report in reports.values())
+        or provenance.unrecorded(cluster, instances)
+        or stopped.exists()
+    )
+    return compare(Inventory(cluster)) if has_reason else None
+
+
+def store_adopted_ids(
+    cluster: Cluster,
+    spec: ClusterSpec,
+    seen: ObservedCluster,
+    reports: Mapping[str, MemberReport],
+) -> bool:
+    """Complete the adoption of members that were down; whether IDs were stored."""
+    pending = cluster.adopted.get("unidentified", ())
+    answering = [
+        member
+        for member in spec.peers
+        if spec.volume(member) in pending
+        and reports[member.name].cluster_id
+        and reports[member.name].member_id
+        and (instance := seen.hosts[member.host].instances.get(spec.instance(member)))
+        and instance.state == RunState.RUNNING
+    ]
+    if not answering:
+        return False
+    remaining = sorted(set(pending) - set(map(spec.volume, answering)))
+    rows = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
+    with transaction.atomic():
+        if not rows.update(
+            etcd_id=as_hex(reports[answering[0].name].cluster_id),
+            adopted=cluster.adopted | {"unidentified": remaining},
+        ):
+            return False
+        for member in answering:
+            etcd_id = as_hex(reports[member.name].member_id)
+            cluster.members.filter(name=member.name).update(etcd_id=etcd_id)
+    cluster.refresh_from_db()
+    return True

@@ -1,0 +1,57 @@
+"""Tell whether the database has a record of an instance or a volume.
+
+Each is labelled with the operation that created it, and the journal records a step
+before the step runs. One without a record was therefore created after the backup that
+this database comes from, or by a copy of this panel.
+
+Read the host first and the database second, so that a running operation's own
+instances are always recorded.
+"""
+
+import uuid
+from collections.abc import Collection
+
+from clusters.core.names import LABEL
+from clusters.core.observed import InstanceSeen, ObjectSeen
+from clusters.core.operations import kinds
+from clusters.core.plan import StepKind
+from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.operation import State
+
+
+def unrecorded(cluster: Cluster, objects: Collection[ObjectSeen]) -> set[str]:
+    """The IDs of those that no recorded operation created and no user adopted."""
+    adopted = cluster.adopted.get("objects", ())
+    creators = {
+        seen.id: creator
+        for seen in objects
+        if seen.id not in adopted and (creator := creator_of(seen))
+    }
+    rows = Operation.objects.only("kind", "state").in_bulk(set(creators.values()))
+    return {
+        seen.id
+        for seen in objects
+        if seen.id in creators and not _has_created(rows.get(creators[seen.id]), seen)
+    }
+
+
+def creator_of(seen: ObjectSeen) -> uuid.UUID | None:
+    try:
+        return uuid.UUID(seen.labels.get(f"{LABEL}.operation", ""))
+    except ValueError:
+        return None
+
+
+def _has_created(operation: Operation | None, seen: ObjectSeen) -> bool:
+    """An operation that was active in the backup may have continued after it."""
+    if operation is None:
+        return False
+    if operation.state == State.SUCCEEDED or not isinstance(seen, InstanceSeen):
+        return True
+    steps = StepRecord.objects.filter(
+        operation=operation, target=seen.member, fence__gt=0
+    )
+    # Taking one member back recreates it in rollback steps that are then deleted.
+    if operation.kind in kinds(lambda r: bool(r.way_back and r.way_back.one)):
+        return steps.exists()
+    return steps.filter(kind=StepKind.CREATE_MEMBER).exists()

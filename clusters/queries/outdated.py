@@ -1,0 +1,26 @@
+"""What a user is shown of an outdated definition."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from clusters.core.outdated import Outdated
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class OutdatedView:
+    """The differences, and the fingerprint that confirms exactly these."""
+
+    differences: tuple[str, ...]
+    fingerprint: str
+
+
+def outdated_view(facts: Mapping[str, Any], generation: int) -> OutdatedView | None:
+    outdated = Outdated.of(facts, generation)
+    if outdated is None:
+        return None
+    return OutdatedView(
+        differences=tuple(map(translate, outdated.differences)),
+        fingerprint=outdated.fingerprint,
+    )
