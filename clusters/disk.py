@@ -4,6 +4,7 @@ import errno
 import json
 import os
 import secrets
+import shutil
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -38,6 +39,14 @@ _CURES = {
     errno.EROFS: ("root_not_writable", _ALLOW),
     errno.ENOTDIR: ("root_not_writable", _ALLOW),
 }
+
+
+def free_disk_space(path: str) -> int | None:
+    """Free bytes on the disk that holds a path; None if it is not accessible."""
+    try:
+        return shutil.disk_usage(path).free
+    except OSError:
+        return None
 
 
 def read_json(path: Path) -> dict[str, Any]:

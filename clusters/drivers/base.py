@@ -244,6 +244,10 @@ class Driver(Protocol):
         """Read the data of a member that is stopped, from a copy that goes again."""
         ...
 
+    def free_bytes(self, volume: str) -> int | None:
+        """Free space on the disk of a volume; None if the panel cannot see it."""
+        ...
+
     def data_dir(self, volume: str) -> str:
         """The path of the data as the member sees it."""
         ...

@@ -119,6 +119,9 @@ class MemoryDriver:
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         return tuple(self._ask("log_tail", name, lines))
 
+    def free_bytes(self, volume: str) -> int | None:  # noqa: ARG002
+        return self.facts().disk_free
+
     def data_dir(self, volume: str) -> str:  # noqa: ARG002
         return "/var/lib/etcd"
 

@@ -13,6 +13,8 @@ from clusters.core.text import say
 from clusters.models import Check
 from clusters.queries.texts import stored
 
+_DOWNLOADS = frozenset({"image_absent", "dns_image_absent", "binary_absent"})
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CheckLine:
@@ -36,6 +38,11 @@ class CheckView:
     blocked: bool
     created_at: datetime
     expires_at: datetime
+
+    @property
+    def needs_download(self) -> bool:
+        """An image or a binary is missing; the check does not try to download it."""
+        return any(line.code in _DOWNLOADS for line in self.lines)
 
 
 def check_view(check_id: uuid.UUID) -> CheckView:

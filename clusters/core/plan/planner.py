@@ -16,8 +16,9 @@ from clusters.core.plan.discovery import (
     registration_steps,
 )
 from clusters.core.plan.joining import image_steps, joining_steps
-from clusters.core.plan.order import led, linked
+from clusters.core.plan.order import in_turn, led, linked
 from clusters.core.plan.snapshots import copy_steps
+from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 from clusters.core.topology import quorum
@@ -26,6 +27,8 @@ from clusters.core.topology import quorum
 def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Everything that is missing, in an order that lets members form at once."""
     plan = linked(_creation(spec, observed))
+    if spec.snapshot:  # it may carry alarms, or exceed the quota
+        plan += in_turn([verify_writes(spec)], after=plan)
     # Members that register do not ask one another whether there is a cluster already.
     return plan if spec.bootstrap in BY_REGISTRY else led(plan, spec.asked_first.name)
 

@@ -12,6 +12,7 @@ from clusters.core.images import full_reference
 from clusters.core.observed import HostFacts
 from clusters.core.releases import LINES, Version, known_version
 from clusters.core.text import say
+from clusters.disk import free_disk_space
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.pullable import Pullable
 from clusters.drivers.docker.seen import familiar, tags_of
@@ -48,6 +49,17 @@ def look(connection: Connection, repository: str, pullable: Pullable) -> HostFac
         clock_ahead=_clock_ahead(engine, asked, answered),
         processors=int(engine.get("NCPU") or 0) or None,
     )
+
+
+def free_bytes(connection: Connection, volume: str) -> int | None:
+    """Free space for a volume of a local engine; the API does not report it."""
+    with connection.asking() as client:
+        engine = client.info()
+        if not _shares_disk(connection, engine):
+            return None
+        path = client.inspect_volume(volume)["Mountpoint"]
+    free = free_disk_space(path)  # usually only root may look at a volume
+    return _disk(engine)[0] if free is None else free
 
 
 def _clock_ahead(

@@ -142,6 +142,9 @@ class Looking(Asking):
         own = self._own_container()
         return None if own is None else network in own["NetworkSettings"]["Networks"]
 
+    def free_bytes(self, volume: str) -> int | None:
+        return facts.free_bytes(self._engine, volume)
+
     def data_dir(self, volume: str) -> str:  # noqa: ARG002 (the same in every member)
         return DATA_DIR
 

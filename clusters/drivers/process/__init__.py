@@ -28,7 +28,7 @@ from clusters.core.observed import (
 )
 from clusters.core.releases import Version
 from clusters.core.text import say
-from clusters.disk import refusals_told
+from clusters.disk import free_disk_space, refusals_told
 from clusters.drivers.asking import Asking
 from clusters.drivers.base import (
     STOP_SECONDS,
@@ -172,6 +172,9 @@ class ProcessDriver(Uncontained, Asking):
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
         return taken_ports(address, ports)
+
+    def free_bytes(self, volume: str) -> int | None:
+        return free_disk_space(self.data_dir(volume))
 
     def data_dir(self, volume: str) -> str:
         return str(self._volumes.path(volume) / DATA)

@@ -2,14 +2,22 @@
 
 from dataclasses import dataclass
 
+from clusters.core.errors import BackendError
 from clusters.core.observed import MemberReport
-from clusters.core.outcome import Done, Failed, Outcome
+from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.sizes import in_unit, unit
 from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.health import endpoint_of, probe_members
 from clusters.etcd.maintenance import Maintenance
+
+# Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
+_DISK_FACTOR = 1.1
+# For so long after a compaction, a member may still report its old size in use.
+SETTLE_SECONDS = 3.0
+# A busy disk delays the answer, and a missing answer fails the operation.
+PROBE_SECONDS = 5.0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,30 +58,96 @@ class Compact(Handler):
             job.made["compacted"] = str(seen.revision)
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Database:
+    """A member's report, and the free bytes on its disk if they are known."""
+
+    report: MemberReport
+    disk_free: int | None
+
+
 class Defragment(Handler):
-    """The file of a member is as large as what is in it."""
+    """A member has rewritten its database file without the free pages.
 
-    def look(self, job: Job) -> MemberReport:
-        return job.driver.probe(endpoint_of(job.spec, job.driver, job.member), 1.0)
+    It is never skipped: the reported size in use lags behind a compaction.
+    """
 
-    def judge(self, job: Job, seen: MemberReport) -> Outcome | None:
-        name = job.member.name
-        if not seen.reachable:
+    def look(self, job: Job) -> Database:
+        endpoint = endpoint_of(job.spec, job.driver, job.member)
+        report = job.driver.probe(endpoint, PROBE_SECONDS)
+        try:
+            free = job.driver.free_bytes(job.volume)
+        except BackendError:  # members keep serving while their engine is down
+            free = None
+        return Database(report=report, disk_free=free)
+
+    def judge(self, job: Job, seen: Database) -> Outcome | None:
+        if not seen.report.reachable:
             return Failed(
                 code="member_down",
-                why=say("{name} does not answer.", name=name),
+                why=say("{name} does not answer.", name=job.member.name),
                 advice=say("Start it first, then try again."),
             )
-        # The size in use lags behind a compaction, so it cannot justify skipping this.
-        if "defragmented" not in job.made:
-            return None
-        size, of = in_unit(seen.db_size, seen.db_size), unit(seen.db_size)
-        text = say("its file has {size} {unit}", size=size, unit=of)
+        if "size_before" not in job.made:
+            return _lack_of_disk(job, seen)
+        before, size = int(job.made["size_before"]), seen.report.db_size
+        sizes = {"size": in_unit(size, before), "unit": unit(before)}
+        if size >= before:
+            return Done(message=say("its file has {size} {unit}", **sizes))
+        text = say(
+            "reduced from {before} to {size} {unit}",
+            before=in_unit(before, before),
+            **sizes,
+        )
         return Done(message=text)
 
-    def act(self, job: Job, seen: MemberReport) -> None:
-        job.driver.maintenance(seen.endpoint).defragment()
-        job.made["defragmented"] = "yes"
+    def act(self, job: Job, seen: Database) -> None:
+        try:
+            job.driver.maintenance(seen.report.endpoint).defragment()
+        except BackendError as error:
+            if "no space left on device" in str(error):
+                raise _disk_filled(job) from error
+            raise
+        job.made["size_before"] = str(seen.report.db_size)
+
+
+def _lack_of_disk(job: Job, seen: Database) -> Outcome | None:
+    needed = int(seen.report.db_size_in_use * _DISK_FACTOR)
+    if seen.disk_free is None or seen.disk_free >= needed:
+        return None
+    why = say(
+        "Defragmenting {name} needs {needed} {unit} of disk space for a copy of its "
+        "database, but only {free} {unit} are free.",
+        name=job.member.name,
+        needed=in_unit(needed, needed),
+        free=in_unit(seen.disk_free, needed),
+        unit=unit(needed),
+    )
+    if job.waited < SETTLE_SECONDS:
+        return NotYet(why=why, retry_in=0.2)
+    advice = say(
+        "Free disk space on {host} or delete keys, then try again.",
+        host=job.member.host,
+    )
+    return Failed(code="disk_full", why=why, advice=advice)
+
+
+def _disk_filled(job: Job) -> BackendError:
+    return BackendError(
+        say(
+            "The disk of {name} filled up during defragmentation, and etcd may have "
+            "left a temporary file (db.tmp.*) that keeps it full.",
+            name=job.member.name,
+        ),
+        code="disk_full",
+        advice=say(
+            "Restart the member now (etcdpanel restart-member {cluster} {name}), which "
+            "removes the file. Free disk space on {host} before you try again.",
+            cluster=job.spec.name,
+            name=job.member.name,
+            host=job.member.host,
+        ),
+    )
 
 
 def _nobody(job: Job) -> Failed:
