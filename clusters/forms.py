@@ -9,7 +9,10 @@ from django.utils.functional import lazy
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.option_input import option_value
+from clusters.core.option_values import Value
 from clusters.core.options import OPTIONS, Option, OptionKind
+from clusters.core.quantities import duration_error, format_size, parse_duration
 from clusters.core.request_fields import FieldKind, RequestField
 from clusters.core.text import Text
 from clusters.queries.texts import translate
@@ -85,18 +88,38 @@ def _not_ports(word: str) -> str:
     return str(text).replace("{word}", word[:40])
 
 
-class WholeNumber(forms.IntegerField):
-    """An option's number: people see its unit and bounds, the desk judges them."""
+class OptionField(forms.CharField):
+    """An option that is typed, with or without a unit. The action validates it."""
 
     def __init__(self, option: Option) -> None:
-        super().__init__()
-        self.unit = word(option.unit)
-        self.bounds = f"{option.low:,} … {option.high:,}"
-        self.widget.attrs |= {
-            "min": min([option.low, *option.also]),
-            "max": option.high,
-            "inputmode": "numeric",
-        }
+        super().__init__(max_length=80)
+        self.option = option
+        if option.unit == "bytes":
+            self.bounds = f"{format_size(option.low)} … {format_size(option.high)}"
+        elif option.kind == OptionKind.INTEGER:
+            self.unit = word(option.unit)
+            self.bounds = f"{option.low:,} … {option.high:,}"
+
+    def clean(self, value: Any) -> Value:
+        return option_value(self.option.name, super().clean(value))
+
+
+class DurationField(forms.IntegerField):
+    """A whole number of `unit`, which may be written as a duration such as `2h`."""
+
+    widget = forms.TextInput
+
+    def __init__(self, *, unit: int, **options: Any) -> None:
+        super().__init__(**options)
+        self.unit = unit
+
+    def to_python(self, value: Any) -> int | None:
+        if value in self.empty_values:
+            return None
+        count = parse_duration(str(value), self.unit)
+        if count is None:
+            raise forms.ValidationError(translate(duration_error(self.unit)), "invalid")
+        return count
 
 
 def _yes_or_no(value: str) -> bool | None:
@@ -114,8 +137,8 @@ def option_field(option: Option) -> forms.Field:
 
 def _bare_field(option: Option) -> forms.Field:
     match option.kind:
-        case OptionKind.INTEGER:
-            return WholeNumber(option)
+        case OptionKind.INTEGER | OptionKind.RETENTION:
+            return OptionField(option)
         case OptionKind.BOOLEAN:
             choices = [("", _("default")), ("true", _("yes")), ("false", _("no"))]
             return forms.TypedChoiceField(
@@ -124,8 +147,6 @@ def _bare_field(option: Option) -> forms.Field:
         case OptionKind.CHOICE:
             words = [(word, word) for word in option.choices]
             return forms.ChoiceField(choices=[("", _("default")), *words])
-        case OptionKind.RETENTION:
-            return forms.CharField(max_length=40)
 
 
 def option_fields(prefix: str = "options.") -> dict[str, forms.Field]:

@@ -16,7 +16,7 @@ from clusters.actions.asking import (
 from clusters.actions.finding import find_cluster, refuse_old
 from clusters.actions.fresh_check import refresh_observation
 from clusters.actions.giving_way import start_instead
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.rules import unaccepted
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
@@ -36,6 +36,7 @@ def replace_member(
     *,
     accept: Collection[str] = (),
     generation: int | None = None,
+    previewed: str = "",
 ) -> Operation:
     """Replace a member by a new one that copies the data from the others.
 
@@ -43,28 +44,33 @@ def replace_member(
     """
     authorise(asker)
     request = {"name": name, "member": member, "accept": sorted(accept)}
-    ask = partial(_replace, asker, request, generation)
+    ask = partial(_replace, asker, request, generation, previewed)
     return once(asker, Kind.REPLACE, request, ask)
 
 
 def _replace(
-    asker: Asker, request: dict[str, Any], generation: int | None
+    asker: Asker, request: dict[str, Any], generation: int | None, previewed: str
 ) -> Operation:
     refresh_observation(request["name"])
     cluster = find_cluster(request["name"])
     refuse_old(cluster, generation)
     found = replacement(cluster.name, request["member"])
+    _refuse_other_plan(found.fingerprint, previewed)
     if wrong := unaccepted(found.problems, request["accept"]):
         raise SpecError(wrong)
     running = active_operation(cluster.name)
     with transaction.atomic():
         operation = start_instead(asker, Kind.REPLACE, cluster, request, running)
-        operation.request = {**request, "continue": found.continues}
+        operation.request = {
+            **request,
+            "member": found.member,
+            "continue": found.continues,
+        }
         operation.save(update_fields=["request"])
     return operation
 
 
-def change_members(
+def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     asker: Asker,
     name: str,
     wish: Wish,
@@ -72,11 +78,13 @@ def change_members(
     accept: Collection[str] = (),
     confirm: str = "",
     generation: int | None = None,
+    previewed: str = "",
 ) -> Operation:
     """Add or remove members, or stop, start, restart one or let it lead.
 
     `confirm` is the name of a member that is to go; of the cluster, if it will have no
-    quorum for a while and that was accepted.
+    quorum for a while and that was accepted. `previewed` is the fingerprint of the plan
+    that the user saw; any other plan is refused with ConflictError.
     """
     authorise(asker)
     request: dict[str, Any] = {
@@ -96,7 +104,15 @@ def change_members(
         request["pause_on_failure"] = True
     if wish.no_snapshot:
         request["no_snapshot"] = True
-    ask = partial(_change, asker, wish, request, confirm, generation)
+    ask = partial(
+        _change,
+        asker,
+        wish,
+        request,
+        confirm=confirm,
+        generation=generation,
+        previewed=previewed,
+    )
     return once(asker, wish.kind, request, ask)
 
 
@@ -123,8 +139,10 @@ def _change(
     asker: Asker,
     wish: Wish,
     request: dict[str, Any],
+    *,
     confirm: str,
     generation: int | None,
+    previewed: str,
 ) -> Operation:
     refresh_observation(request["name"])
     for _ in range(_TRIES):
@@ -133,7 +151,10 @@ def _change(
         found = member_change(cluster.name, wish)
         if wrong := unaccepted(found.problems, request["accept"]):
             raise SpecError(wrong)
-        _refuse_unconfirmed(found, confirm)
+        _refuse_other_plan(found.fingerprint, previewed)
+        # A member that was given by its ID may be confirmed by that ID.
+        is_same = found.word == found.member and confirm == wish.member
+        _refuse_unconfirmed(found, found.word if is_same else confirm)
         try:
             with transaction.atomic():
                 return _start(asker, cluster, found, request)
@@ -154,10 +175,20 @@ def _start(
     operation.request = {
         **request,
         **found.request,
+        "member": found.member,
         "joining": [member.name for member in found.newcomers],
     }
     operation.save(update_fields=["request"])
     return operation
+
+
+def _refuse_other_plan(fingerprint: str, previewed: str) -> None:
+    if previewed and previewed != fingerprint:
+        raise ConflictError(
+            say("Nothing was changed: the plan differs from the one you were shown."),
+            code="plan_changed",
+            advice=say("Review the updated plan, then confirm again."),
+        )
 
 
 def _refuse_unconfirmed(found: MemberChange, confirm: str) -> None:

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from clusters.core.container_settings import SETTINGS, with_settings
-from clusters.core.errors import NotFoundError, Problem
+from clusters.core.errors import Problem
 from clusters.core.health import MemberStatus
 from clusters.core.ledger import Ledger, ledger, seconds_of
 from clusters.core.lost import is_lost
@@ -23,10 +23,15 @@ from clusters.core.operations import OPERATIONS
 from clusters.core.option_changes import changed
 from clusters.core.plan import Plan, render
 from clusters.core.spec import ClusterSpec, CopyFirst, MemberSpec
-from clusters.core.text import say
 from clusters.models import Cluster, Observation
 from clusters.models.operation import Kind
 from clusters.queries.cluster_rows import Mark, facts_of, find_cluster, marks_of
+from clusters.queries.confirmation import (
+    SettingChange,
+    plan_fingerprint,
+    setting_changes,
+)
+from clusters.queries.member_lookup import member_name
 from clusters.queries.objections import OBJECTIONS, adoptable, goal_of
 from clusters.queries.offers import host_offers
 from clusters.queries.previews import PlannedStep, planned_step
@@ -50,7 +55,7 @@ class MemberChange:
     `seconds` is about how long it takes. New members can run on any of the `places`;
     `newcomers` are not in the definition yet. The members run one release (`runs`), of
     which `marks` warn, and another one afterwards (`version`); `way` leads there, and
-    on to the newest.
+    on to the newest. `fingerprint` identifies the plan that a user confirms.
     """
 
     cluster: str
@@ -73,6 +78,8 @@ class MemberChange:
     marks: tuple[Mark, ...] = ()
     version: str = ""
     way: tuple[StretchView, ...] = ()
+    settings: tuple[SettingChange, ...] = ()
+    fingerprint: str = ""
 
     @property
     def word(self) -> str:
@@ -86,15 +93,8 @@ def member_change(name: str, wish: Wish) -> MemberChange:
     """The plan, with all that stands against it; NotFoundError for strangers."""
     cluster = find_cluster(name)
     spec, seen = cluster.to_spec(), _seen(cluster)
-    if wish.member and all(member.name != wish.member for member in spec.members):
-        raise NotFoundError(
-            say(
-                "{cluster} has no member named {name}.",
-                cluster=name[:60],
-                name=wish.member[:60],
-            ),
-            code="no_such_member",
-        )
+    if wish.member:
+        wish = replace(wish, member=member_name(spec, wish.member))
     offers = host_offers()
     facts = facts_of(cluster)
     db_size = facts.get("db_size") or 0
@@ -125,6 +125,11 @@ def member_change(name: str, wish: Wish) -> MemberChange:
         problems += () if needs_none else tuple(found)
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
+    result = {
+        **request,
+        "members": sorted(named),  # an election changes only their order
+        "joining": [(member.name, member.host) for member in joining],
+    }
     return MemberChange(
         cluster=name,
         kind=str(wish.kind),
@@ -142,6 +147,8 @@ def member_change(name: str, wish: Wish) -> MemberChange:
         places=places(spec, offers),
         newcomers=new,
         request=request,
+        settings=setting_changes(spec, request, reserves.after.voters) if steps else (),
+        fingerprint=plan_fingerprint(cluster, reserves, result),
         **(_releases(asked) if wish.kind in _OF_RELEASES else {}),
     )
 

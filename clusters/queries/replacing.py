@@ -20,6 +20,8 @@ from clusters.core.replaceable import replace_problems
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
+from clusters.queries.confirmation import plan_fingerprint
+from clusters.queries.member_lookup import member_name
 from clusters.queries.previews import PlannedStep, planned_step
 
 
@@ -41,10 +43,13 @@ class Replacement:
     problems: tuple[Problem, ...]
     steps: tuple[PlannedStep, ...]
     text: str
+    fingerprint: str = ""
 
 
 def replacement(name: str, member: str) -> Replacement:
     """The plan, with all that stands against it; NotFoundError for strangers."""
+    if cluster := Cluster.objects.filter(name=name).first():
+        member = member_name(cluster.to_spec(), member)
     row = (
         Member.objects.select_related("cluster", "host")
         .filter(cluster__name=name, name=member)
@@ -66,6 +71,8 @@ def replacement(name: str, member: str) -> Replacement:
     continues = spec.member(member).role == Role.LEARNER and not has_lost
     target = with_replacement(spec, {"member": member, "continue": continues})
     steps = plan_replace(target, assumed(target))
+    reserves = ledger(spec, target, serving, steps)
+    result = {"member": member, "continue": continues}
     return Replacement(
         cluster=name,
         member=member,
@@ -73,7 +80,7 @@ def replacement(name: str, member: str) -> Replacement:
         generation=row.cluster.generation,
         is_lost=has_lost,
         continues=continues,
-        ledger=ledger(spec, target, serving, steps),
+        ledger=reserves,
         problems=tuple(
             replace_problems(
                 spec, spec.member(member), serving, is_lost=has_lost or continues
@@ -81,6 +88,7 @@ def replacement(name: str, member: str) -> Replacement:
         ),
         steps=tuple(map(planned_step, steps)),
         text=render(steps),
+        fingerprint=plan_fingerprint(row.cluster, reserves, result),
     )
 
 

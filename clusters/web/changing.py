@@ -27,18 +27,21 @@ from clusters.models import Operation
 from clusters.models.operation import Kind
 from clusters.queries import MemberChange, Replacement, Wish
 from clusters.queries.texts import translate
-from clusters.web.answers import INVALID, asker, page, refused, status_of, told
+from clusters.web.answers import INVALID, asker, is_part, page, status_of, told
 from clusters.web.option_form import OptionsForm
 from clusters.web.parameters import whole_number, words
 
 _MOST_CODES = 9
+# Above every valid value, so that a long one is refused and not cut to a valid one.
+_LONGEST_INPUT = 1000
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Wording:
     """What a page says of a change.
 
-    `{name}` is the member, or the cluster; `{version}` is the release that it gets.
+    `{name}` is the member, or the cluster; `{version}` is the release that it gets,
+    and `{size}` its number of members afterwards.
     """
 
     title: str | Promise
@@ -188,7 +191,7 @@ WORDINGS: Mapping[str, Wording] = {
             "Members join or leave one after the other; the cluster serves all the "
             "time."
         ),
-        button=_("Resize {name}"),
+        button=_("Resize to {size}"),
     ),
 }
 
@@ -216,6 +219,7 @@ def replace(request: HttpRequest, name: str, member: str) -> HttpResponse:
             member,
             accept=request.POST.getlist("accept")[:_MOST_CODES],
             generation=whole_number(request.POST.get("generation", "")) or None,
+            previewed=words(request.POST, "previewed"),
         )
 
     asked = Asked(kind="replace")
@@ -245,10 +249,9 @@ def add(request: HttpRequest, name: str) -> HttpResponse:
 @page
 def resize(request: HttpRequest, name: str) -> HttpResponse:
     """Another number of members."""
-    authorise(asker(request))
     sent = _sent(request)
     host, size = words(sent, "host"), whole_number(sent.get("size", ""))
-    if not size:
+    if not size and request.method != "POST":
         now = queries.cluster_row(name).size
         size = next((each for each in SIZES if each > now), SIZES[-2])
     wish = Wish(
@@ -279,7 +282,6 @@ def act_on_all(request: HttpRequest, name: str, kind: str) -> HttpResponse:
 @page
 def configure(request: HttpRequest, name: str) -> HttpResponse:
     """Other etcd options, or other containers."""
-    authorise(asker(request))
     now, container = queries.cluster_options(name), queries.container_settings(name)
     form = OptionsForm(_sent(request), now, container)
     wish = Wish(
@@ -296,7 +298,7 @@ def configure(request: HttpRequest, name: str) -> HttpResponse:
 def change_release(request: HttpRequest, name: str, kind: str) -> HttpResponse:
     """Another release of etcd."""
     sent = _sent(request)
-    version, image = words(sent, "version"), words(sent, "image")
+    version, image = words(sent, "version"), words(sent, "image", _LONGEST_INPUT)
     wish = Wish(
         kind=Kind(kind),
         version=version,
@@ -329,6 +331,7 @@ def _change(
             accept=request.POST.getlist("accept")[:_MOST_CODES],
             confirm=confirm,
             generation=whole_number(request.POST.get("generation", "")) or None,
+            previewed=words(request.POST, "previewed"),
         )
 
     def look() -> MemberChange:
@@ -345,16 +348,16 @@ def _answer(
     ask: Callable[[], Operation],
 ) -> HttpResponse:
     show = partial(_show, request, asked)
-    if request.method != "POST":
-        authorise(asker(request))
+    if request.method != "POST" or request.POST.get("intent") == "plan":
         return show(look())
+    authorise(asker(request))
+    if asked.options and not asked.options.is_valid():
+        return show(look(), status=INVALID)
     try:
         operation = ask()
     except SpecError:
         return show(look(), status=INVALID)
     except (ConflictError, IdempotencyError) as error:
-        if error.code != "stale_form":
-            return refused(request, error)
         return show(look(), conflict=told(error), status=status_of(error))
     return redirect("operation", operation_id=operation.pk)
 
@@ -383,7 +386,8 @@ def _begins_with_copy(found: Change) -> bool:
 
 def _filled(words: str | Promise, about: str, found: Change) -> str:
     version = found.version if isinstance(found, MemberChange) else ""
-    return str(words).replace("{name}", about).replace("{version}", version)
+    text = str(words).replace("{size}", str(found.ledger.after.voters))
+    return text.replace("{name}", about).replace("{version}", version)
 
 
 def _show(
@@ -413,6 +417,10 @@ def _show(
         "is_dangerous": asked.kind == "remove"
         or any(problem.code == BREAKS_QUORUM for problem in problems),
         "options": options,
+        "can_run": bool(found.steps)
+        and all(problem.can_accept for problem in found.problems)
+        and not (options and options.errors),
+        "typed": words(request.POST, "confirm"),
         "needs_image": any(problem.field == "image" for problem in problems),
         "is_refused": status == INVALID,
         "accepted": request.POST.getlist("accept"),
@@ -422,4 +430,5 @@ def _show(
         "may_hold": bool((back := OPERATIONS[asked.kind].way_back) and back.one),
         "sizes": SIZES,
     }
-    return render(request, "clusters/change.html", context, status=status)
+    template = "_change_preview.html" if is_part(request) else "change.html"
+    return render(request, f"clusters/{template}", context, status=status)

@@ -8,7 +8,8 @@ from django import forms
 from clusters.core.container_settings import ContainerChanges
 from clusters.core.errors import Problem
 from clusters.core.option_changes import Changes
-from clusters.core.option_values import Value, read_value
+from clusters.core.option_input import format_option, option_value
+from clusters.core.option_values import Value
 from clusters.core.options import OPTIONS
 from clusters.core.request_fields import CONTAINER_FIELDS
 from clusters.forms import option_fields, request_fields
@@ -65,9 +66,12 @@ class OptionsForm(WithOptions):
         container: Mapping[str, Any],
     ) -> None:
         self.is_asked = any(f"{PREFIX}{name}" in sent for name in OPTIONS)
-        written = {f"{PREFIX}{name}": _written(value) for name, value in now.items()}
+        written = {
+            f"{PREFIX}{name}": format_option(name, value) for name, value in now.items()
+        }
         written |= {name: as_lines(value) for name, value in container.items()}
-        super().__init__(sent if self.is_asked else written)
+        self.current = {f"{PREFIX}{name}": "" for name in OPTIONS} | written
+        super().__init__(_merged(sent, self.current) if self.is_asked else written)
         rows = {
             name: row for name, row in CONTAINER_FIELDS.items() if name in container
         }
@@ -103,13 +107,6 @@ class OptionsForm(WithOptions):
     def container_fields(self) -> list[forms.BoundField]:
         return [self[name] for name in self._container if name != "labels"]
 
-    @property
-    def hidden(self) -> Iterable[tuple[str, str]]:
-        """The same answers, for the form that asks for the change."""
-        if self.is_asked:
-            names = (*(f"{PREFIX}{name}" for name in OPTIONS), *self._container)
-            yield from ((name, self.data.get(name, "")) for name in names)
-
     def add_problems(self, problems: Iterable[Problem]) -> None:
         unread = set(self.errors)
         for problem in problems:
@@ -118,7 +115,7 @@ class OptionsForm(WithOptions):
 
     def _read(self, name: str) -> Value | None:
         written = str(self.data.get(f"{PREFIX}{name}", "")).strip()
-        return read_value(OPTIONS[name], written) if written else None
+        return option_value(name, written) if written else None
 
 
 def as_lines(value: Any) -> str:
@@ -128,5 +125,14 @@ def as_lines(value: Any) -> str:
     return str(value)
 
 
-def _written(value: Value) -> str:
-    return str(value).lower() if isinstance(value, bool) else str(value)
+def _merged(sent: Mapping[str, Any], current: Mapping[str, str]) -> dict[str, str]:
+    """The submitted values, with current ones in fields that the user did not edit.
+
+    Otherwise an open form would revert what somebody else has changed meanwhile.
+    """
+    values = dict(current)
+    for name in current.keys() & sent.keys():
+        initial = sent.get(f"initial-{name}")
+        if initial is None or initial.splitlines() != sent[name].splitlines():
+            values[name] = sent[name]
+    return values

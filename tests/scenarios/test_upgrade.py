@@ -46,7 +46,6 @@ def click(browser, driven, name, act, then):
     """Name a release, look at the plan, and let the members have it."""
     opened(browser, driven, f"/clusters/{name}/{act}/")
     browser.fill("#id_version", then)
-    browser.click("text=Show the plan")
     browser.click(f"text={act.title()} to {then}")
     browser.wait_for_url("**/operations/*/")
     driven.succeeded(browser.url.split("/")[-2])

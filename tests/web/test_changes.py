@@ -96,7 +96,7 @@ def test_without_a_quorum_the_name_of_the_cluster_is_typed(visitor, docker):
 def test_a_size_is_chosen_and_its_plan_shown(visitor, demo):
     page = visitor.get("/clusters/demo/resize/?size=7")
     assert "Voters 3 6 7" in page.text or "Voters 3 4 7" in page.text
-    assert page.root.one("input", type="hidden", name="size")["value"] == "7"
+    assert page.root.one("input", name="size", value="7").has("checked")
     assert visitor.post("/clusters/demo/resize/", sent(page) | {"size": "7"}).leads_to
     assert Cluster.objects.get().members.count() == 7
 
@@ -125,8 +125,7 @@ def test_options_are_first_as_they_are_then_the_plan_is_shown(visitor, demo):
     asked = {"options.log_level": "warn", "options.max_wals": "3"}
     page = visitor.get(path, **asked)
     assert page.root.one("button", cls="primary").text == "Change the options"
-    hidden = page.root.all("input", type="hidden", name="options.max_wals")
-    assert [field["value"] for field in hidden] == ["3"]
+    assert page.root.one("input", name="options.max_wals")["value"] == "3"
     assert visitor.post(path, sent(page) | asked).leads_to
     assert Operation.objects.get().request["options"] == {
         "log_level": "warn",

@@ -5,6 +5,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from clusters.core.options import OPTIONS
+from clusters.core.quantities import format_size
 from tests import builders
 from tests.web import discovering
 
@@ -161,8 +162,9 @@ def test_every_option_that_may_be_set_has_a_field_with_help_and_bounds(visitor, 
         words = root.id(f"help-options.{name}").text
         assert str(option.help) in words
         assert root.one("label", **{"for": field["id"]}).text == option.flag
-        if option.high:
-            assert field["max"] == str(option.high)
+        if option.unit == "bytes":
+            assert f"{format_size(option.low)} … {format_size(option.high)}" in words
+        elif option.high:
             assert f"{option.low:,} … {option.high:,}" in words
             assert option.unit in field.parent.text
 

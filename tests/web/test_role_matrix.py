@@ -53,6 +53,7 @@ class Ask:
 READ = {"get": LOOK}
 POST = {"post": CHANGE}
 FORM = {"get": CHANGE, "post": CHANGE}
+PREVIEW = {"get": LOOK, "post": CHANGE}
 USERS = {"get": MANAGE, "post": MANAGE}
 CLUSTER = {"name": "a", "size": 3, "hosts": "docker"}
 FILE = "services: {etcd1: {image: quay.io/coreos/etcd:v3.6.17}}"
@@ -99,12 +100,12 @@ MATRIX = {
     "clusters/<slug:name>/hands-off/": POST,
     "clusters/<slug:name>/replace-after/": POST,
     "clusters/<slug:name>/free-space-days/": POST,
-    "clusters/<slug:name>/resize/": FORM,
-    "clusters/<slug:name>/align/": FORM,
-    **{f"clusters/<slug:name>/{act}/": FORM for act in (*ON_ALL, "options")},
-    "clusters/<slug:name>/members/add/": FORM,
+    "clusters/<slug:name>/resize/": PREVIEW,
+    "clusters/<slug:name>/align/": PREVIEW,
+    **{f"clusters/<slug:name>/{act}/": PREVIEW for act in (*ON_ALL, "options")},
+    "clusters/<slug:name>/members/add/": PREVIEW,
     **{
-        f"clusters/<slug:name>/members/<str:member>/{act}/": FORM
+        f"clusters/<slug:name>/members/<str:member>/{act}/": PREVIEW
         for act in ("replace", "remove", "lead", "stop", "start", "restart")
     },
     "clusters/<slug:name>/accept-id/": POST,

@@ -1,0 +1,76 @@
+"""Parse the etcd options that users enter in forms, REST and the command line.
+
+What cannot be parsed is returned as text, for `options.option_problems` to report.
+Compose files are read more strictly, as etcd reads them (`option_values`).
+"""
+
+from clusters.core import quantities
+from clusters.core.option_values import Value, read_value
+from clusters.core.options import OPTIONS, Option, OptionKind
+from clusters.core.retention import wrong_retention
+
+_BOOLEANS = {
+    **dict.fromkeys(("true", "yes", "on"), True),
+    **dict.fromkeys(("false", "no", "off"), False),
+}
+_FORMER_NAMES = {"experimental_max_learners": "max_learners"}
+
+
+def option_name(text: str) -> str:
+    """`max_wals` for `--max-wals`, `max-wals` and `ETCD_MAX_WALS`."""
+    name = quantities.normalize(text).lower().lstrip("-").replace("-", "_")
+    name = name.removeprefix("etcd_")
+    name = _FORMER_NAMES.get(name, name)
+    return name if name in OPTIONS else text
+
+
+def option_value(name: str, value: Value) -> Value:
+    """The value as etcd takes it: `8GB` in bytes, `1d` as `24h`, `WARN` as `warn`."""
+    option = OPTIONS.get(name)
+    if option is None or not isinstance(value, str):
+        return value
+    parsed = _parse(option, value.strip())
+    return read_value(option, value) if parsed is None else parsed
+
+
+def format_option(name: str, value: Value) -> str:
+    """The value for display; `option_value` reads it back unchanged."""
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, int) and name in OPTIONS and OPTIONS[name].unit == "bytes":
+        return quantities.format_size(value)
+    return str(value)
+
+
+def _parse(option: Option, text: str) -> Value | None:
+    word = quantities.normalize(text).lower()
+    match option.kind:
+        case OptionKind.BOOLEAN:
+            return _BOOLEANS.get(word)
+        case OptionKind.CHOICE:
+            return word if word in option.choices else None
+        case OptionKind.RETENTION:
+            return _retention(text)
+        case OptionKind.INTEGER:
+            return _integer(option, text)
+
+
+def _integer(option: Option, text: str) -> int | None:
+    if option.unit == "ms":
+        return quantities.parse_duration(text, quantities.MILLISECOND)
+    if option.unit == "bytes" and text[-1:].isalpha():
+        return quantities.parse_size(text)
+    return quantities.parse_integer(text)
+
+
+def _retention(text: str) -> str | None:
+    """etcd has no unit above hours. What a bare number means depends on the mode."""
+    if wrong_retention(text) is None:
+        return text
+    if (number := quantities.parse_integer(text)) is not None:
+        return str(number)
+    units = {"h": quantities.HOUR, "m": quantities.MINUTE, "s": quantities.SECOND}
+    for suffix, unit in units.items():
+        if (count := quantities.parse_duration(text, unit)) is not None:
+            return f"{count}{suffix}"
+    return None

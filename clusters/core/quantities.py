@@ -1,0 +1,94 @@
+"""Parse sizes, durations and CPU counts for forms, REST and the command line.
+
+Each parser returns None for text that it cannot read. Callers check the range.
+"""
+
+import re
+import unicodedata
+from fractions import Fraction
+
+from clusters.core.text import Text, say
+
+# Durations are counted in milliseconds.
+MILLISECOND = 1
+SECOND = 1000
+MINUTE = 60 * SECOND
+HOUR = 60 * MINUTE
+DAY = 24 * HOUR
+
+_NUMBER = r"[0-9]{1,15}(?:\.[0-9]{1,9})?"
+_INTEGER = re.compile(r"([+-]?\d(?:_?\d){0,63})(?:\.0*)?")
+_SIZE = re.compile(rf"({_NUMBER}) ?([kmgt]?)i?(?:b|bytes?)?")
+_SIZE_UNITS = {"": 1, "k": 1024, "m": 1024**2, "g": 1024**3, "t": 1024**4}
+_DURATION_PART = re.compile(rf"({_NUMBER}) ?([a-zA-Z]+) ?")
+_DURATION = re.compile(rf"(?:{_DURATION_PART.pattern}){{1,6}}")
+_DURATION_UNITS = {
+    **dict.fromkeys(("ms", "millisecond", "milliseconds"), MILLISECOND),
+    **dict.fromkeys(("s", "sec", "secs", "second", "seconds"), SECOND),
+    **dict.fromkeys(("m", "min", "mins", "minute", "minutes"), MINUTE),
+    **dict.fromkeys(("h", "hr", "hrs", "hour", "hours"), HOUR),
+    **dict.fromkeys(("d", "day", "days"), DAY),
+    **dict.fromkeys(("w", "week", "weeks"), 7 * DAY),
+}
+_CPUS = re.compile(r"[0-9]{1,4}(?:\.[0-9]{1,3})?|\.[0-9]{1,3}")
+_MILLICPUS = re.compile(r"([0-9]{1,6}) ?m")
+
+
+def normalize(text: str) -> str:
+    """Replace full-width characters by ASCII and collapse white space."""
+    return " ".join(unicodedata.normalize("NFKC", text).split())
+
+
+def parse_integer(text: str) -> int | None:
+    """A decimal integer. A leading zero does not make it octal."""
+    found = _INTEGER.fullmatch(text.strip())
+    return int(found[1]) if found else None
+
+
+def parse_size(text: str) -> int | None:
+    """Bytes. As in Docker, units are binary: 8g, 8GB, 8Gi and 8GiB are equal."""
+    found = _SIZE.fullmatch(normalize(text).lower())
+    return int(Fraction(found[1]) * _SIZE_UNITS[found[2]]) if found else None
+
+
+def format_size(count: int) -> str:
+    """The exact size in the largest unit that divides it, as `parse_size` reads it."""
+    for prefix in "tgmk":
+        if count > 0 and count % _SIZE_UNITS[prefix] == 0:
+            return f"{count // _SIZE_UNITS[prefix]} {prefix.upper()}iB"
+    return str(count)
+
+
+def parse_duration(text: str, unit: int) -> int | None:
+    """A duration such as `90m` or `1h30m` as a whole number of `unit`; never rounded.
+
+    A bare number is already in `unit`. `M` is refused, because it may mean months.
+    """
+    if (number := parse_integer(text)) is not None:
+        return number
+    text = normalize(text)
+    if not _DURATION.fullmatch(text):
+        return None
+    total = Fraction(0)
+    for amount, name in _DURATION_PART.findall(text):
+        if name == "M" or name.lower() not in _DURATION_UNITS:
+            return None
+        total += Fraction(amount) * _DURATION_UNITS[name.lower()]
+    return None if total % unit else total // unit
+
+
+def duration_error(unit: int) -> Text:
+    """What to write when `parse_duration` refuses minutes, hours or days."""
+    return {
+        MINUTE: say("Use a whole number of minutes, such as 15, 15m or 2h."),
+        HOUR: say("Use a whole number of hours, such as 6, 6h or 1d."),
+        DAY: say("Use a whole number of days, such as 7, 7d or 2w."),
+    }[unit]
+
+
+def parse_cpus(text: str) -> float | None:
+    """A CPU count as Docker (`0.5`) or Kubernetes (`500m`) writes it."""
+    text = normalize(text)
+    if found := _MILLICPUS.fullmatch(text):
+        return int(found[1]) / 1000
+    return float(text) if _CPUS.fullmatch(text) else None
