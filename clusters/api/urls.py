@@ -64,6 +64,7 @@ urlpatterns = [
     ),
     path("clusters/<str:name>/align/", members.Align.as_view(), name="align"),
     path("clusters/<str:name>/resize/", members.Resize.as_view(), name="resize"),
+    path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"
     ),

@@ -4,6 +4,7 @@ from django.urls import path
 
 from clusters.web import (
     account,
+    adoption,
     changing,
     cluster_list,
     cluster_logins,
@@ -109,6 +110,7 @@ urlpatterns = [
         clusters.free_space_days,
         name="free_space_days",
     ),
+    path("clusters/<slug:name>/adopt/", adoption.adopt_members, name="adopt_members"),
     path("clusters/<slug:name>/accept-id/", clusters.accept_id, name="accept_id"),
     path("hosts/<slug:name>/accept-engine/", hosts.accept_engine, name="accept_engine"),
     path("clusters/<slug:name>/snapshots/take/", snapshots.take, name="snapshot_take"),

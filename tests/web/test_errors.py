@@ -68,7 +68,13 @@ def test_every_form_carries_its_proof(visitor, docker):
             assert form.all("input", name="csrfmiddlewaretoken"), form["action"]
 
 
-POSTED = {"hands_off", "accept_id", "operation_cancel", "cluster_preview"}
+POSTED = {
+    "hands_off",
+    "accept_id",
+    "adopt_members",
+    "operation_cancel",
+    "cluster_preview",
+}
 
 
 def test_pages_that_change_something_refuse_to_be_just_opened(visitor):

@@ -10,6 +10,7 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.api.base import ApiView, asked, page
+from clusters.api.requests.adoption import AdoptBody
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.clusters import (
     OF_THE_MEMBERS,
@@ -142,6 +143,29 @@ class Space(OneCluster):
     def get(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
         return Response(shown(SpaceAnswer, queries.database_space(name)))
+
+
+class Adopt(OneCluster):
+    """The running members of a cluster whose definition is outdated."""
+
+    @extend_schema(
+        operation_id="adopt_members",
+        summary="Update an outdated definition from the running members",
+        description="Needed after `definition_outdated`, when the panel was restored "
+        "from a backup. No member is restarted.",
+        request=AdoptBody,
+        responses={
+            200: OpenApiResponse(
+                ClusterAnswer, "The cluster. Its state is unknown until the next check."
+            )
+        },
+    )
+    def post(self, request: Request, name: str) -> Response:
+        asked(request, NoQuery)
+        body = AdoptBody(data=request.data or {})
+        body.is_valid(raise_exception=True)
+        actions.adopt_members(self.asker(), name, **body.validated_data)
+        return Response(shown(ClusterAnswer, queries.cluster_page(name)))
 
 
 class AcceptId(OneCluster):

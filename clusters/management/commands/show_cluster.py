@@ -91,6 +91,9 @@ def _how_it_is(page: ClusterPage) -> Iterator[str]:
     yield _state_of(page.name, verdict.state, verdict.what)
     yield from filter(None, (verdict.why, verdict.do))
     yield from _indented(verdict.commands)
+    if page.outdated:
+        adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
+        yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))
     for note in verdict.notes:
         yield f"{note.code}: {note.what} {note.do}".rstrip()
         yield from _indented(note.commands)

@@ -1,0 +1,44 @@
+"""Adopt the running members of a cluster on the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions, queries
+from clusters.actions import Asker
+from clusters.management.asking import Exit, PanelCommand
+from clusters.models.operation import Via
+
+
+class Command(PanelCommand):
+    """Prints the differences that it has adopted."""
+
+    help = gettext_noop("Update an outdated definition from the running members.")
+    examples = ("shop", "shop --fingerprint 3c1f0a9be27d4a55")
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "--fingerprint",
+            default="",
+            metavar="HASH",
+            help=_("from show-cluster; refused if the differences have changed since"),
+        )
+
+    def ask(self, given: Namespace) -> Exit:
+        shown = queries.cluster_page(given.name).outdated
+        actions.adopt_members(
+            Asker(user=None, via=Via.COMMAND),
+            given.name,
+            fingerprint=given.fingerprint or (shown.fingerprint if shown else ""),
+        )
+        if given.json:
+            self.print_json(asdict(queries.cluster_page(given.name)))
+            return Exit.DONE
+        for line in shown.differences if shown else ():
+            self.say(line)
+        self.say(_("The definition of %s now matches its members.") % given.name)
+        return Exit.DONE

@@ -1,0 +1,21 @@
+"""Adopt the running members of a cluster whose definition is outdated."""
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils.translation import gettext as _
+from django.views.decorators.http import require_POST
+
+from clusters import actions
+from clusters.web.answers import asker, page
+from clusters.web.parameters import words
+
+
+@require_POST
+@page
+def adopt_members(request: HttpRequest, name: str) -> HttpResponse:
+    """Update the definition by the differences that the page showed."""
+    shown = words(request.POST, "fingerprint")
+    actions.adopt_members(asker(request), name, fingerprint=shown)
+    messages.success(request, _("The definition of %s now matches its members.") % name)
+    return redirect("cluster", name=name)
