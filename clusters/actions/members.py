@@ -13,7 +13,7 @@ from clusters.actions.asking import (
     changed_meanwhile,
     once,
 )
-from clusters.actions.finding import find_cluster, refuse_old
+from clusters.actions.finding import find_cluster, refuse_old, refuse_outdated
 from clusters.actions.fresh_check import refresh_observation
 from clusters.actions.giving_way import start_instead
 from clusters.core.errors import ConflictError, Problem, SpecError
@@ -54,6 +54,7 @@ def _replace(
     refresh_observation(request["name"])
     cluster = find_cluster(request["name"])
     refuse_old(cluster, generation)
+    refuse_outdated(cluster, Kind.REPLACE)
     found = replacement(cluster.name, request["member"])
     _refuse_other_plan(found.fingerprint, previewed)
     if wrong := unaccepted(found.problems, request["accept"]):
@@ -148,6 +149,7 @@ def _change(
     for _ in range(_TRIES):
         cluster = find_cluster(request["name"])
         refuse_old(cluster, generation)
+        refuse_outdated(cluster, wish.kind)
         found = member_change(cluster.name, wish)
         if wrong := unaccepted(found.problems, request["accept"]):
             raise SpecError(wrong)

@@ -108,6 +108,7 @@ MATRIX = {
         f"clusters/<slug:name>/members/<str:member>/{act}/": PREVIEW
         for act in ("replace", "remove", "lead", "stop", "start", "restart")
     },
+    "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
     "clusters/<slug:name>/login/": FORM,
     "clusters/<slug:name>/login/forget/": POST,
@@ -168,6 +169,7 @@ MATRIX = {
         "post": Ask(CHANGE, {"options": {"log_level": "warn"}})
     },
     "api/v1/clusters/<str:name>/resize/": {"post": Ask(CHANGE, {"size": 5})},
+    "api/v1/clusters/<str:name>/adopt/": POST,
     "api/v1/clusters/<str:name>/accept-id/": POST,
     "api/v1/clusters/<str:name>/login/": {
         "get": LOOK,
