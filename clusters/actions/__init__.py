@@ -36,6 +36,7 @@ from clusters.actions.snapshot_places import (
 )
 from clusters.actions.snapshot_schedules import change_schedule
 from clusters.actions.snapshots import (
+    adopt_snapshot_folder,
     delete_snapshot,
     open_snapshot,
     pin_snapshot,
@@ -64,6 +65,7 @@ __all__ = [
     "add_external_store",
     "add_place",
     "adopt_members",
+    "adopt_snapshot_folder",
     "cancel_operation",
     "change_cluster",
     "change_key",

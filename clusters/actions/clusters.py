@@ -99,7 +99,7 @@ def delete_cluster(
 ) -> Operation:
     """Remove a cluster and all its data. `confirm` must be its name.
 
-    With `snapshot`, one is taken before that outlives it; none keeps it from going.
+    With `snapshot`, a final one is taken first; if that fails, nothing is removed.
 
     While it is being created, the create is cancelled instead: its roll-back removes
     the same things. A repair that the panel began by itself gives way.

@@ -1,6 +1,7 @@
 """Ask again for what an operation did not finish."""
 
 import uuid
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
@@ -18,14 +19,18 @@ from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import Kind, State
 from clusters.models.step import is_applied
+from clusters.queries.operations import stopped_at_snapshot
 from clusters.queries.wishes import Wish
 
 
-def retry_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
+def retry_operation(
+    asker: Asker, operation_id: uuid.UUID, *, snapshot: bool = True
+) -> Operation:
     """A new operation, with a new look at the world and a plan of what is missing.
 
     A create that was taken back starts from its request again; a definition that was
     kept is gone on with. A cluster that took the name since is not touched.
+    `snapshot=False` goes on without the safety snapshot at which it stopped.
     """
     authorise(asker)
     old = find(operation_id)
@@ -44,10 +49,23 @@ def retry_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
     if old.cluster is not None and kind != Kind.FREE_SPACE and is_applied(old):
         # Repeating a restore would discard writes; only its check is missing.
         return change_members(asker, old.cluster_name, Wish(kind=Kind.CLEAR_ALARMS))
+    if not snapshot:
+        _refuse_skipping(old)
+        return _again(asker, kind, old, snapshot=False)
     return once(asker, kind, old.request, partial(_again, asker, kind, old))
 
 
-def _again(asker: Asker, kind: Kind, old: Operation) -> Operation:
+def _refuse_skipping(old: Operation) -> None:
+    if not stopped_at_snapshot(old):
+        raise ConflictError(
+            say("This operation did not stop at a safety snapshot."),
+            code="no_snapshot_to_skip",
+        )
+
+
+def _again(
+    asker: Asker, kind: Kind, old: Operation, *, snapshot: bool = True
+) -> Operation:
     _refuse_superseded(old)
     cluster = old.cluster
     if cluster is None:
@@ -59,12 +77,15 @@ def _again(asker: Asker, kind: Kind, old: Operation) -> Operation:
         return change_members(
             asker,
             cluster.name,
-            wish_of(old),
+            wish_of(old) if snapshot else replace(wish_of(old), no_snapshot=True),
             accept=old.request["accept"],
             confirm=_confirmed(old),
         )
     if kind == Kind.DELETE:
-        return delete_cluster(asker, cluster.name, confirm=cluster.name)
+        wanted = snapshot and bool(old.request.get("copies_first"))
+        return delete_cluster(
+            asker, cluster.name, confirm=cluster.name, snapshot=wanted
+        )
     _refuse_spent(old, cluster)
     return start(asker, kind, cluster, old.request)
 

@@ -10,13 +10,14 @@ from pathlib import Path, PurePath
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
 
 from clusters.actions.asking import Asker, authorise
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import BackendError, ConflictError, Problem, SpecError
 from clusters.core.names import is_label
 from clusters.core.releases import NEWEST, Version
 from clusters.core.rules import label_rule
 from clusters.core.snapshots import FOLDER, Copy, Manifest
 from clusters.core.text import say
 from clusters.models import Snapshot
+from clusters.models.folder_identity import require_folder
 from clusters.models.room import room_for
 from clusters.queries.names import free_name, is_taken, name_problems
 from clusters.snapshots.arriving import Arrival
@@ -85,6 +86,10 @@ def upload_snapshot(
 @contextmanager
 def _uploading(name: str, size: int) -> Iterator[Upload]:
     folder = SnapshotFolder(Path(settings.PANEL_HOME) / FOLDER)
+    try:
+        require_folder(folder.root)
+    except BackendError as error:
+        raise ConflictError(error.text, code=error.code, advice=error.advice) from error
     room = room_for("", settings.PANEL_SNAPSHOTS_GB * _GB)
     with folder.arriving.receive(room) as arrival:
         arrival.expect(size)

@@ -1,6 +1,7 @@
 """Snapshots: what each is worth, to keep, to download and to delete."""
 
 from django.contrib import admin
+from django.contrib.admin.views.main import ChangeList
 from django.db.models import QuerySet
 from django.http import HttpRequest
 from django.template.defaultfilters import filesizeformat
@@ -10,12 +11,12 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters import actions
+from clusters import actions, queries
 from clusters.admin.asking import ask_for_each, asker
 from clusters.admin.readonly import ReadOnlyAdmin, clock, data
-from clusters.core.proof import in_words
-from clusters.core.snapshots import Manifest, agreement
+from clusters.core.snapshots import Manifest, agreement, reason_label
 from clusters.models import Snapshot
+from clusters.queries.snapshots import rows_of
 from clusters.queries.texts import translate
 
 
@@ -29,6 +30,8 @@ class SnapshotAdmin(ReadOnlyAdmin):
         "revision",
         "bytes",
         "members",
+        "reason",
+        "expires",
         "pinned",
         "file",
     )
@@ -43,6 +46,8 @@ class SnapshotAdmin(ReadOnlyAdmin):
         "revision",
         "bytes",
         "members",
+        "reason",
+        "expires",
         "pinned",
         "key",
         "proof",
@@ -54,6 +59,15 @@ class SnapshotAdmin(ReadOnlyAdmin):
     def get_queryset(self, request: HttpRequest) -> QuerySet[Snapshot]:
         rows: QuerySet[Snapshot] = super().get_queryset(request)
         return rows.filter(deleted_at=None)
+
+    def get_changelist_instance(self, request: HttpRequest) -> ChangeList:
+        """Compute the expiry once for the whole page."""
+        page = super().get_changelist_instance(request)
+        shown = Snapshot.objects.filter(pk__in=[row.pk for row in page.result_list])
+        listed = {r.id: r for r in rows_of(shown.prefetch_related("copies__place"))}
+        for row in page.result_list:
+            row.listed = listed.get(str(row.pk))
+        return page
 
     def has_keep_permission(self, request: HttpRequest) -> bool:
         return request.user.has_perm("clusters.change_snapshot")
@@ -103,6 +117,15 @@ class SnapshotAdmin(ReadOnlyAdmin):
     def members(self, row: Snapshot) -> str:
         return translate(agreement(Manifest.from_json(row.manifest)))
 
+    @admin.display(description=_("reason"))
+    def reason(self, row: Snapshot) -> str:
+        return translate(reason_label(Manifest.from_json(row.manifest)))
+
+    @admin.display(description=_("expires"))
+    def expires(self, row: Snapshot) -> str:
+        listed = getattr(row, "listed", None) or queries.snapshot_row(row.pk)
+        return clock(listed.expires_at) if listed.expires_at else gettext("no expiry")
+
     @admin.display(description=_("file"))
     def file(self, row: Snapshot) -> SafeString:
         url = reverse("api:snapshot_file", args=[row.pk])
@@ -110,7 +133,7 @@ class SnapshotAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("test restore"))
     def proof(self, row: Snapshot) -> str:
-        return translate(in_words(Manifest.from_json(row.manifest)))
+        return queries.snapshot_row(row.pk).proof
 
     @admin.display(description=_("restore"))
     def way_back(self, row: Snapshot) -> SafeString:

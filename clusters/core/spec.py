@@ -94,7 +94,7 @@ class CopyFirst(StrEnum):
     NO = ""
     # The change does not begin without it.
     MUST = "must"
-    # The change goes on when there can be none.
+    # The same for a delete. Stored requests and their hashes have this value.
     TRY = "try"
 
 

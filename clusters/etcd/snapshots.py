@@ -69,12 +69,24 @@ class EtcdSnapshots:
         self._silent_seconds = silent_seconds
 
     def hashed(self, revision: int) -> Hashed:
+        try:
+            answer = self._hash(revision)
+        except Unavailable as error:
+            if error.code != "revision_moved":
+                raise
+            # Before 3.5.10 and 3.4.27, etcd refuses the compacted revision by number,
+            # even when it is the current one.
+            answer = self._hash(0)
+            if answer.header.revision != revision:
+                raise
+        return Hashed(hash_kv=answer.hash, compact_revision=answer.compact_revision)
+
+    def _hash(self, revision: int) -> Any:
         from clusters.etcd.compat import etcdrpc
 
         request = etcdrpc.HashKVRequest(revision=revision)
         with self._client() as client:
-            answer = client.maintenancestub.HashKV(request, timeout=_CALL_SECONDS)
-        return Hashed(hash_kv=answer.hash, compact_revision=answer.compact_revision)
+            return client.maintenancestub.HashKV(request, timeout=_CALL_SECONDS)
 
     def keys(self, revision: int) -> int:
         from clusters.etcd.compat import etcdrpc

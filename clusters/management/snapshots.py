@@ -30,6 +30,8 @@ def snapshot_table(rows: Sequence[SnapshotRow]) -> list[str]:
         _("KEYS"),
         _("SIZE"),
         _("PINNED"),
+        _("REASON"),
+        _("EXPIRES (UTC)"),
         _("MEMBERS"),
     )
     return table([headings, *map(_snapshot, rows)])
@@ -44,5 +46,7 @@ def _snapshot(row: SnapshotRow) -> tuple[str, ...]:
         str(row.keys),
         filesizeformat(row.size).replace("\xa0", " "),
         _("yes") if row.pinned else "-",
+        row.reason_label,
+        f"{row.expires_at:%Y-%m-%d %H:%M}" if row.expires_at else "-",
         row.agreement,
     )

@@ -136,6 +136,12 @@ class StartingCommand(PanelCommand):
                 tell(line)
         for line in progress.evidence:
             tell(f"  | {line}")
+        if progress.can_skip_snapshot:
+            tell(
+                _("The safety snapshot was not taken, so the cluster was not changed.")
+            )
+            retry = self.command_line("retry_operation", progress.id, "--no-snapshot")
+            tell(_("To continue without a snapshot: %s") % retry)
 
 
 def _brief(operation: Operation) -> dict[str, Any]:

@@ -12,12 +12,16 @@ from django.db.models import Max
 from django.utils import timezone
 
 from clusters.core.health import ClusterState
+from clusters.core.storage_warnings import MESSAGES
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Operation, Place, Snapshot
+from clusters.models import Cluster, Installation, Operation, Place, Snapshot
+from clusters.models.folder_identity import ForeignFolderError
 from clusters.queries.texts import translate
 
 # A scheduled snapshot waits for a running operation, and takes time itself.
 BACKUP_GRACE = timedelta(hours=1)
+# Workers take turns at the check, so one with another folder is not always seen.
+FOREIGN_FOLDER_SHOWN = timedelta(minutes=5)
 COPY_GRACE = timedelta(hours=6)
 
 
@@ -46,6 +50,7 @@ def cluster_warnings(
     for cluster, found in (
         *_paused_operations(clusters, running),
         *_overdue_backups(staying),
+        *_storage_problems(staying),
         *_destination_problems(staying),
     ):
         by_name[cluster.name] += (found,)
@@ -87,6 +92,24 @@ def _overdue_backups(clusters: Sequence[Cluster]) -> Found:
             )
             do = say("Take a snapshot now. If that fails, the operation says why.")
             yield cluster, _warning("backup_overdue", say("backup overdue"), what, do)
+
+
+def _storage_problems(clusters: Sequence[Cluster]) -> Found:
+    """What workers have recorded about the snapshot folder, retention and the cap."""
+    panel = Installation.objects.first()
+    if panel is None:
+        return
+    seen_at = panel.foreign_folder_seen_at
+    if seen_at and timezone.now() - seen_at < FOREIGN_FOLDER_SHOWN:
+        error = ForeignFolderError(panel.foreign_folder_location)
+        label = say("wrong snapshot folder")
+        found = _warning(error.code, label, error.text, error.advice)
+        yield from ((cluster, found) for cluster in clusters if not cluster.serves)
+    for code, texts in MESSAGES.items():
+        affected = panel.snapshot_warnings.get(code, {})
+        yield from (
+            (c, _warning(code, *texts)) for c in clusters if str(c.pk) in affected
+        )
 
 
 def _destination_problems(clusters: Sequence[Cluster]) -> Found:

@@ -130,7 +130,8 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     """Say exactly what will be gone, and let it be confirmed by typing the name."""
     if request.method != "POST":
         authorise(asker(request))
-        return _ask_to_confirm(request, name, DeleteForm(initial={"key": uuid4()}))
+        initial = {"key": uuid4(), "snapshot": request.GET.get("snapshot") != "off"}
+        return _ask_to_confirm(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
     form.is_valid()
     said = form.cleaned_data

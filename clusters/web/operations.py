@@ -89,7 +89,8 @@ def take_back(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @page
 def retry(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Ask for the same again, and show the new operation."""
-    again = actions.retry_operation(asker(request), operation_id)
+    snapshot = request.POST.get("snapshot") != "off"
+    again = actions.retry_operation(asker(request), operation_id, snapshot=snapshot)
     return redirect("operation", operation_id=again.pk)
 
 

@@ -16,6 +16,7 @@ from django.views.decorators.http import (
 from clusters import actions, queries
 from clusters.actions.asking import authorise
 from clusters.core.errors import NotFoundError
+from clusters.queries.snapshots import failed_test
 from clusters.web.answers import asker, is_part, page
 from clusters.web.parameters import words
 
@@ -31,6 +32,7 @@ def card(name: str) -> dict[str, Any]:
         "snapshots": rows,
         "kept": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
+        "failed_test": failed_test(cluster),
         "proof": queries.last_proof(cluster),
         "earlier": queries.earlier_data(name),
         "is_on_one_machine": queries.is_on_one_machine(name),

@@ -191,3 +191,17 @@ def test_memory_stays_flat_whatever_the_size(site_with, tmp_path, record_propert
     record_property("MiB more", more)
     assert size > 300 * MIB
     assert more <= MOST_MIB
+
+
+@pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.7"])
+def test_an_idle_member_is_hashed_at_its_compacted_revision(site_with, line):
+    endpoint = one(site_with(line, 1))
+    host, _, port = endpoint.rpartition(":")
+    client = open_client(host, int(port), 30.0)
+    client.compact(6, physical=True)
+    client.close()
+    calls = EtcdSnapshots(endpoint)
+    assert (calls.hashed(6).compact_revision, calls.keys(6)) == (6, 5)
+    for other in (5, 7):
+        with pytest.raises(Unavailable):
+            calls.hashed(other)

@@ -38,6 +38,7 @@ def test_there_are_these_commands_and_no_other():
         "accept_cluster_id",
         "add_member",
         "add_place",
+        "adopt_snapshot_folder",
         "align_cluster",
         "cancel_operation",
         "change_cluster",

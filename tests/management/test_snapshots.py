@@ -81,3 +81,21 @@ def test_one_is_tried_restored_and_returned_from(manage, create, home, worker):
     assert "a serves the data of the snapshot." in done.out
     back = manage("undo_restore", "a", "--confirm", "a", "--wait")
     assert "a serves what it held before." in back.out
+
+
+def test_a_delete_whose_snapshot_fails_says_how_to_go_on(
+    manage, create, home, worker, settings
+):
+    assert create("--wait").code == 0
+    settings.PANEL_SNAPSHOTS_GB = 0
+    done = manage("delete_cluster", "a", "--confirm", "a", "--snapshot", "--wait")
+    assert done.code == 1
+    operation, flag = done.err.split()[-2:]
+    assert manage("retry_operation", operation, flag, "--wait").code == 0
+    assert manage("list_clusters", "--json").json() == []
+
+
+def test_a_folder_is_adopted(manage, home):
+    done = manage("adopt_snapshot_folder", "--json")
+    assert done.json() == {"folder": str(home / "snapshots")}
+    assert (home / "snapshots/FOLDER_ID").exists()

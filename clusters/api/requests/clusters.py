@@ -150,7 +150,7 @@ class DeleteQuery(StrictSerializer):
     snapshot = serializers.BooleanField(
         default=False,
         help_text="Take a last snapshot before, which stays. If there can be none, the "
-        "cluster is deleted all the same.",
+        "operation is rejected and nothing is deleted.",
     )
 
 

@@ -29,6 +29,15 @@ class OperationListQuery(PageQuery):
     )
 
 
+class RetryQuery(StrictSerializer):
+    """How an operation is retried."""
+
+    snapshot = serializers.BooleanField(
+        default=True,
+        help_text="False: go on without the safety snapshot at which it stopped.",
+    )
+
+
 class EventsQuery(StrictSerializer):
     """Which lines of the log."""
 

@@ -81,6 +81,10 @@ class OperationAnswer(OperationRowAnswer):
     is_cancelling = BooleanField()
     can_cancel = BooleanField()
     can_retry = BooleanField()
+    can_skip_snapshot = BooleanField(
+        help_text="It stopped at its safety snapshot and changed nothing. A retry with "
+        "`?snapshot=false` goes on without one."
+    )
     is_pausing = BooleanField(help_text="It will pause before the next member.")
     can_pause = BooleanField()
     can_resume = BooleanField()

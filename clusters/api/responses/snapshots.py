@@ -10,6 +10,7 @@ from rest_framework.serializers import (
 )
 
 from clusters.api.responses.base import Answer
+from clusters.core.snapshots import Reason
 
 
 class SnapshotAnswer(Answer):
@@ -32,6 +33,16 @@ class SnapshotAnswer(Answer):
         help_text="The cluster had a quorum, and no member held other data."
     )
     pinned = BooleanField(help_text="It is never deleted by the panel itself.")
+    reason = CharField(help_text=f"Why it was taken: {', '.join(Reason)}.")
+    expires_at = DateTimeField(
+        allow_null=True,
+        help_text="When retention deletes it, if the schedule keeps running. Null: it "
+        "does not expire. The disk cap may delete a scheduled snapshot earlier.",
+    )
+    before_key_drop = BooleanField(
+        help_text="The next snapshot had lost a third of the keys or more."
+    )
+    proof_failed = BooleanField(help_text="Its test restore failed; see `proof`.")
     proof = CharField(help_text="What came of the last test restore.")
     proven_at = DateTimeField(
         allow_null=True, help_text="When a test restore found all of its data."

@@ -9,7 +9,7 @@ from rest_framework.response import Response
 from clusters import actions, queries
 from clusters.api.base import ApiView, asked, page
 from clusters.api.requests.base import NoQuery
-from clusters.api.requests.operations import OperationListQuery
+from clusters.api.requests.operations import OperationListQuery, RetryQuery
 from clusters.api.responses.base import listed, shown
 from clusters.api.responses.operations import OperationAnswer, OperationRowAnswer
 from clusters.api.schema import page_of
@@ -141,11 +141,11 @@ class Retry(ApiView):
     @extend_schema(
         operation_id="retry_operation",
         summary="Retry an operation that did not succeed",
-        parameters=[KEY],
+        parameters=[KEY, RetryQuery],
         request=None,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        snapshot = asked(request, RetryQuery)["snapshot"]
         asker = self.asker(idempotency_key(request))
-        return accepted(actions.retry_operation(asker, operation_id))
+        return accepted(actions.retry_operation(asker, operation_id, snapshot=snapshot))

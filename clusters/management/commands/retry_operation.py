@@ -1,11 +1,19 @@
 """Retry an operation from the command line."""
 
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
+from clusters.actions import Asker
+from clusters.management.asking import Exit
 from clusters.management.building import BuildingCommand
 from clusters.management.existing import OperationCommand
+from clusters.models.operation import Via
 from clusters.queries import OperationProgress
+from clusters.queries.finding import find_operation
 
 
 class Command(OperationCommand, BuildingCommand):
@@ -13,7 +21,22 @@ class Command(OperationCommand, BuildingCommand):
 
     help = gettext_noop("Retry an operation that did not succeed.")
     examples = ("shop --wait", "1f3a9c2e")
-    act = staticmethod(actions.retry_operation)
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        super().add_arguments(parser)
+        parser.add_argument(
+            "--no-snapshot",
+            action="store_true",
+            help=_("continue without the safety snapshot at which it stopped"),
+        )
+
+    def ask(self, given: Namespace) -> Exit:
+        operation = actions.retry_operation(
+            Asker(user=None, via=Via.COMMAND),
+            find_operation(given.operation),
+            snapshot=not given.no_snapshot,
+        )
+        return self.answer(given, operation)
 
     def succeeded(self, progress: OperationProgress) -> None:
         if progress.cluster_exists:

@@ -1,0 +1,103 @@
+"""A change waits for its safety snapshot, and changes nothing if that fails."""
+
+import pytest
+
+from clusters import actions, queries
+from clusters.core.errors import ConflictError
+from clusters.engine import sweep, wiring
+from clusters.models import Cluster, Operation
+from clusters.queries import Wish
+from clusters.queries.changes import member_change
+from clusters.snapshots import folder
+from tests.engine.conftest import ASKER
+
+pytestmark = pytest.mark.guarantee
+
+VERSION = "3.6.17"
+WISHES = {
+    "upgrade": {"version": "3.7.4"},
+    "downgrade": {"version": "3.5.36"},
+    "resize": {"size": 1},
+}
+KINDS = ("delete", *WISHES)
+
+
+@pytest.fixture(autouse=True)
+def cluster(form, settings, tmp_path):
+    settings.PANEL_HOME = tmp_path
+    return form(version=VERSION)
+
+
+def request(kind):
+    if kind == "delete":
+        return actions.delete_cluster(ASKER, "a", confirm="a", snapshot=True)
+    wish = Wish(kind=kind, **WISHES[kind])
+    plan = member_change("a", wish)
+    accept = [problem.code for problem in plan.problems]
+    return actions.change_members(ASKER, "a", wish, accept=accept, confirm=plan.word)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_it_survives_cleanup_and_describes_the_cluster_as_it_was(
+    kind, finish, monkeypatch
+):
+    write = folder._write
+
+    def write_then_clean_up(*arguments):
+        written = write(*arguments)
+        wiring.shelf().look()
+        return written
+
+    monkeypatch.setattr(folder, "_write", write_then_clean_up)
+    assert finish(request(kind)).state == "succeeded"
+    ((row,), _) = queries.snapshot_list()
+    assert row.reason == ("before_delete" if kind == "delete" else "before_change")
+    create = row.manifest["create"]
+    assert (create["version"], create["size"]) == (VERSION, 3)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_failure_changes_nothing_until_it_is_skipped(kind, cluster, finish, settings):
+    settings.PANEL_SNAPSHOTS_GB = 0
+    before = cluster.to_spec()
+    first = finish(request(kind))
+    again = finish(actions.retry_operation(ASKER, first.id))
+    for done in (first, again):
+        assert (done.state, done.code) == ("rejected", "snapshots_full")
+        assert done.can_skip_snapshot
+    sweep.look_at_clusters()
+    assert Cluster.objects.get().to_spec() == before
+    assert queries.cluster_page("a").verdict.state == "healthy"
+    skipped = actions.retry_operation(ASKER, again.id, snapshot=False)
+    assert finish(skipped).state == "succeeded"
+
+
+def test_a_failed_delete_keeps_the_data_of_removed_members(finish, world):
+    finish(request("resize"))
+    old_data = Cluster.objects.get().old_data
+    assert old_data
+    world.refuse("member_copy", code="snapshot_refused")
+    operation = request("delete")
+    assert finish(operation).state == "rejected"
+    assert [s.kind for s in operation.steps.exclude(started_at=None)] == ["copy_first"]
+    assert Cluster.objects.get().old_data == old_data
+
+
+def test_only_a_safety_snapshot_can_be_skipped(finish, settings):
+    settings.PANEL_SNAPSHOTS_GB = 0
+    done = finish(actions.take_snapshot(ASKER, "a"))
+    assert not done.can_skip_snapshot
+    with pytest.raises(ConflictError, match="did not stop at a safety snapshot"):
+        actions.retry_operation(ASKER, done.id, snapshot=False)
+
+
+def test_the_page_offers_to_go_on(finish, settings, admin_client):
+    settings.PANEL_SNAPSHOTS_GB = 0
+    page = admin_client.get(f"/operations/{finish(request('delete')).id}/")
+    link = "/clusters/a/delete/?snapshot=off"
+    assert link in page.text
+    assert not admin_client.get(link).context["form"]["snapshot"].value()
+    path = f"/operations/{finish(request('upgrade')).id}/"
+    assert "Continue without a snapshot" in admin_client.get(path).text
+    admin_client.post(f"{path}retry/", {"snapshot": "off"})
+    assert finish(Operation.objects.get(state="queued")).state == "succeeded"
