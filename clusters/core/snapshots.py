@@ -62,6 +62,7 @@ class Manifest:
     last trial, if there was one (core.proof). One that was `uploaded` says what its
     file does, and has the time of the upload; it is of no cluster of this panel.
     `sequence` numbers the snapshots of a cluster that were taken in the same second.
+    `ports` has the client and peer port of each voting member.
     `keys_dropped_at` is when the next snapshot held far fewer keys, and
     `schedule_version` when the schedule was last changed, in seconds since 1970.
     """
@@ -92,6 +93,7 @@ class Manifest:
     sequence: int = 0
     keys_dropped_at: float = 0
     schedule_version: float = 0
+    ports: list[list[int]] = field(default_factory=list)
     format: int = 1
 
     @property
@@ -215,8 +217,7 @@ def in_words(taken: Manifest) -> Text:
 def agreement(taken: Manifest) -> Text:
     """Whether the members held the same, or who did not."""
     if taken.uploaded or not taken.has_quorum:
-        behind = say("without a quorum: the newest writes may be missing")
-        return say("uploaded") if taken.uploaded else behind
+        return _not_compared(taken)
     others = _names(taken, Copy.OTHER)
     if others:
         return say("{names} held other data", names=others)
@@ -231,6 +232,16 @@ def agreement(taken: Manifest) -> Text:
         count=len(taken.members),
         names=_names(taken, Copy.SILENT),
     )
+
+
+def _not_compared(taken: Manifest) -> Text:
+    if not taken.uploaded:
+        return say("without a quorum: the newest writes may be missing")
+    if not taken.has_quorum:
+        return say(
+            "uploaded from a member's database: the newest writes may be missing"
+        )
+    return say("uploaded")
 
 
 def odd_members(taken: Manifest) -> tuple[str, ...]:

@@ -67,8 +67,11 @@ def test_bad_settings_create_nothing(taken):
     assert Cluster.objects.count() == 1
 
 
-def test_a_deleted_cluster_gets_its_free_ports_back(taken, finish, delete):
+@pytest.mark.parametrize("lacking", [{"ports": None}, {"operation": ""}])
+def test_a_deleted_cluster_gets_its_free_ports_back(taken, finish, delete, lacking):
+    """Older manifests have no ports, and another panel has not the operation."""
     assert finish(delete()).state == "succeeded"
+    Snapshot.objects.update(manifest=taken.manifest | lacking)
     assert finish(restore(taken, size=1)).state == "succeeded"
     assert ports("b") == {"client_ports": (14101,), "peer_ports": (14201,)}
     assert finish(restore(taken, "c", size=5)).state == "succeeded"

@@ -129,6 +129,7 @@ def _described(job: Job, seen: Sight, source: MemberSpec, calls: Snapshots) -> M
         authentication=said.wants_login,
         # `spec` is the target of the operation; the stored definition is what runs.
         create=like(Cluster.objects.get(name=spec.name).to_spec()),
+        ports=[[member.client_port, member.peer_port] for member in spec.voters],
         reason=_reason(job),
         operation=job.operation,
     )
