@@ -69,6 +69,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     hosts: Sequence[str] = (),
     discovery: str = TokenChoice.KEEP,
     env_file: str = "",
+    service: str = "",
     around: Surroundings | None = None,
 ) -> ImportView:
     """Read a file for these hosts. What is wrong with it is in the view.
@@ -91,6 +92,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             name=name,
             version=version,
             repository=repository,
+            service=service,
             in_containers=all(offer.kind != HostKind.PROCESS for offer in chosen),
         )
     spent = _used(reading)

@@ -18,7 +18,7 @@ KEEP = TokenChoice.KEEP.value
 
 
 class ImportForm(forms.Form):
-    """What a cluster is made of: the file, and four answers."""
+    """What a cluster is made of: the file, and what it leaves open."""
 
     compose = forms.CharField(
         label=_("Compose file"),
@@ -42,6 +42,14 @@ class ImportForm(forms.Form):
         required=False,
         help_text=_("Default: the version of the images in the file."),
     )
+    service = forms.CharField(
+        label=_("Service"),
+        max_length=100,
+        required=False,
+        help_text=_(
+            "If the file has several clusters: a service of the one to import."
+        ),
+    )
     host = forms.CharField(label=_("Where it runs"), max_length=60, required=False)
     discovery = forms.CharField(
         label=_("Discovery token in the file"), max_length=20, required=False
@@ -63,7 +71,7 @@ class ImportForm(forms.Form):
 
     def is_setting(self, name: str) -> bool:
         """Whether a field is in the part that is closed at first."""
-        return name in {"env_file", "version"}
+        return name in {"env_file", "version", "service"}
 
     @property
     def own_settings(self) -> tuple[str, ...]:
@@ -79,6 +87,7 @@ class ImportForm(forms.Form):
             hosts=(asked["host"],) if asked["host"] else (),
             discovery=asked["discovery"] or KEEP,
             env_file=self.data.get("env_file", ""),
+            service=asked["service"],
             around=around,
         )
 

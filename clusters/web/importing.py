@@ -13,6 +13,7 @@ from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
 from clusters.core.compose.pasting import decode
+from clusters.core.compose.reading import SEVERAL_CLUSTERS
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.queries.compose_text import LARGEST, MOST_BYTES
 from clusters.queries.imports import ImportView
@@ -63,9 +64,11 @@ class ImportProposal(Judged):
 
     @property
     def lacks_setting(self) -> bool:
-        """The file has variables, whose values a `.env` would give."""
+        """The file has variables, which need a `.env`, or several clusters."""
         problems = self.view.problems if self.view else ()
-        return any(p.code == "compose_variable_missing" for p in problems)
+        return any(
+            p.code in {"compose_variable_missing", SEVERAL_CLUSTERS} for p in problems
+        )
 
 
 @sensitive_post_parameters("env_file")

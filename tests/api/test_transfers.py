@@ -266,3 +266,11 @@ def test_what_is_wrong_beside_the_file_stands_at_its_field(api, engine, wrong, f
 
 def test_there_is_no_cluster_of_this_name(api):
     problem(api.get("/clusters/import/"), 405, "method_not_allowed")
+
+
+def test_one_of_several_clusters_is_chosen_by_a_service(api, docker):
+    one = "{image: 'quay.io/coreos/etcd:v3.6.17'}"
+    compose = f"services: {{a: {one}, b: {one}}}"
+    body = {"compose": compose, "name": "x", "service": "b"}
+    assert api.post("/clusters/import/", body).status_code == 202
+    assert Cluster.objects.get().members.get().name == "b"

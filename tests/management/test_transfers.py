@@ -156,3 +156,13 @@ def test_a_file_that_is_no_compose_file(take_in, tmp_path):
 def test_a_place_where_no_file_can_be_is_told_at_its_field(take_in, tmp_path):
     done = take_in(path=str(tmp_path / ("x" * 300) / "compose.yml"))
     assert (done.code, done.err[:6]) == (2, "file: ")
+
+
+def test_one_of_several_clusters_is_chosen_by_a_service(manage, docker, tmp_path):
+    one = "{image: 'quay.io/coreos/etcd:v3.6.17'}"
+    compose = f"services: {{a: {one}, b: {one}}}"
+    (tmp_path / "two.yml").write_text(compose)
+    command = ("import_cluster", str(tmp_path / "two.yml"), "--name=x", "--dry-run")
+    assert "2 separate clusters: a; b." in manage(*command).err
+    chosen = manage(*command, "--service=b", "--json").json()
+    assert chosen["request"]["member_names"] == ["b"]

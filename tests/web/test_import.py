@@ -313,3 +313,13 @@ def test_an_import_to_processes_speaks_of_no_container(preview, local):
     assert "It listens on port 21001." in words
     for strange in ("publish", "network", "official image", "volume", "container"):
         assert strange not in words.lower(), strange
+
+
+def test_one_of_several_clusters_is_chosen_by_a_service(visitor, docker):
+    one = "{image: 'quay.io/coreos/etcd:v3.6.17'}"
+    compose = f"services: {{a: {one}, b: {one}}}"
+    page = visitor.post("/clusters/import/", compose=compose, name="x")
+    assert "2 separate clusters: a; b." in page.notes("compose")
+    assert page.root.id("id_service")["value"] == ""
+    visitor.post("/clusters/import/", compose=compose, name="x", service="b")
+    assert Cluster.objects.get().members.get().name == "b"

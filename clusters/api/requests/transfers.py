@@ -38,6 +38,12 @@ class ImportBody(StrictSerializer):
         allow_blank=True,
         help_text="etcd version. Empty: that of the images in the file.",
     )
+    service = Text(
+        default="",
+        allow_blank=True,
+        max_length=100,
+        help_text="If the file has several clusters: a service of the one to import.",
+    )
     hosts = Texts(
         default=(),
         help_text="Host names. Empty: the first usable host, "

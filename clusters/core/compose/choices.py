@@ -77,15 +77,10 @@ def read_options(members: Sequence[Peer], notes: Notes) -> dict[str, str | int |
 def check_settings(service: Service, notes: Notes) -> None:
     """Say of every other setting what becomes of it."""
     settings = service.settings
+    _refuse_tls(service, notes)
     for name, value in settings.values.items():
         key = _key(service, name)
-        if _is_tls(name, value):
-            text = say(
-                "TLS is not imported, because the certificate files are not available "
-                "here. The cluster will run without it."
-            )
-            notes.refuse(service.name, key, "compose_tls", text)
-        elif name == "config_file" and value:
+        if name == "config_file" and value:
             text = say(
                 "With this option, etcd reads all its settings from a "
                 "configuration file, which is not available here."
@@ -103,9 +98,21 @@ def check_settings(service: Service, notes: Notes) -> None:
         elif name == "enable_v2" and value not in _FALSE:
             text = say("Only discovery stores serve the v2 API.")
             notes.change(service.name, key, text)
-        elif _is_unread(name, value):
+        elif _is_unread(name, value) and not _is_tls(name, value):
             notes.ignore(service.name, key)
     _check_places(service, notes)
+
+
+def _refuse_tls(service: Service, notes: Notes) -> None:
+    """One problem for all TLS settings of a service."""
+    settings = service.settings.values.items()
+    if keys := [_key(service, n) for n, value in settings if _is_tls(n, value)]:
+        text = say(
+            "TLS is not imported. To create the cluster without TLS, remove the TLS "
+            "settings and change https URLs to http."
+        )
+        place = ", ".join(key.removeprefix("environment: ") for key in keys)
+        notes.refuse(service.name, place, "compose_tls", text)
 
 
 def _joins(state: str) -> bool:

@@ -7,6 +7,7 @@ from clusters.core.compose.addresses import note_addresses, read_aliases
 from clusters.core.compose.apps import App, Apps, note_left_out
 from clusters.core.compose.choices import check_settings, read_options
 from clusters.core.compose.extending import Bodies, whole_services
+from clusters.core.compose.grouping import separate_clusters
 from clusters.core.compose.keys import is_off, note_top_keys, refuse_elsewhere
 from clusters.core.compose.limits import shared_limits
 from clusters.core.compose.meeting import (
@@ -15,7 +16,7 @@ from clusters.core.compose.meeting import (
     split_stores,
 )
 from clusters.core.compose.networks import network_keys
-from clusters.core.compose.notes import Line, Notes
+from clusters.core.compose.notes import FIELD, Line, Notes, shown
 from clusters.core.compose.own import (
     OwnNote,
     asked_image,
@@ -27,6 +28,7 @@ from clusters.core.compose.services import (
     Kind,
     Service,
     kind_of,
+    may_start_etcd,
     read_service,
     unheeded_variables,
 )
@@ -44,6 +46,9 @@ from clusters.core.spec import BootstrapMode
 from clusters.core.text import say
 
 MOST_MEMBERS = 16
+SEVERAL_CLUSTERS = "compose_not_one_cluster"
+# After these problems it is not known which members list each other.
+_SETTINGS_UNREAD = frozenset({"compose_variable_missing", "compose_invalid"})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -77,17 +82,21 @@ def read_compose(
     version: str,
     repository: str = "",
     in_containers: bool = True,
+    service: str = "",
 ) -> ComposeReading:
     """Read a file; `version` wins over its tags, `repository` is the panel's image.
 
     `in_containers`: so its members will run, and not as processes of this machine.
+    Of several clusters in the file, the one that `service` belongs to is read.
     """
     notes = Notes(in_containers=in_containers)
     bodies = whole_services(document, notes)
+    if service:
+        bodies = _without_other_clusters(service, bodies, document, notes, repository)
     services = tuple(_etcd_services(bodies, document, notes, repository))
     if bodies and not services and not notes.problems:
-        _refuse_without(bodies, notes)
-    ours = {service.name for service in services}
+        _refuse_without(bodies, notes, repository)
+    ours = {found.name for found in services}
     others = {n: b for n, b in bodies.items() if n not in ours and not is_off(b)}
     unread = {"compose_extends", "compose_shell"}
     if not services or unread & {problem.code for problem in notes.problems}:
@@ -111,21 +120,69 @@ def _etcd_services(
             text = say("Ignored: it is scaled to 0 containers.")
             notes.change(name, "", text)
         elif kind == Kind.SCRIPT:
-            text = say(
-                "It starts etcd through a shell script, which cannot be imported. "
-                "Write the command without a shell."
-            )
-            notes.refuse(name, "command", "compose_shell", text)
+            _refuse_script(name, notes)
         elif kind == Kind.ETCD:
             found.append(read_service(name, body, document, notes, repository))
     return found
 
 
-def _refuse_without(bodies: Bodies, notes: Notes) -> None:
+def _without_other_clusters(
+    chosen: str,
+    bodies: Bodies,
+    document: Mapping[str, object],
+    notes: Notes,
+    repository: str,
+) -> Bodies:
+    """The file without the etcd services that are not in the cluster of `chosen`."""
+    candidates = [
+        read_service(name, body, document, Notes(), repository)
+        for name, body in bodies.items()
+        if not is_off(body) and kind_of(name, body, repository) != Kind.OTHER
+    ]
+    names = [candidate.name for candidate in candidates]
+    if names and chosen not in names:
+        text = say(
+            "{name} is not an etcd service of the file. Choose from: {names}.",
+            name=shown(chosen),
+            names=shown(names),
+        )
+        notes.refuse("", "services", "compose_service_unknown", text)
+        return {}
+    groups = separate_clusters(candidates)
+    others = [name for group in groups if chosen not in group for name in group]
+    for name in others:
+        notes.change(name, "", say("Ignored: it belongs to another cluster."))
+    return {name: body for name, body in bodies.items() if name not in others}
+
+
+def _refuse_script(name: str, notes: Notes) -> None:
+    text = say(
+        "It starts etcd through a shell script, which cannot be imported. "
+        "Write the command without a shell."
+    )
+    notes.refuse(name, "command", "compose_shell", text)
+
+
+def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeReading:
+    """The only problem to report: others may concern a cluster that is not wanted."""
+    text = say(
+        "The file defines {count} separate clusters: {clusters}. Name a service of the "
+        "one to import (field “service”, or --service). If they are meant to be one "
+        "cluster, list all members in --initial-cluster.",
+        count=len(groups),
+        clusters="; ".join(", ".join(group) for group in groups),
+    )
+    problem = Problem(field=FIELD, code=SEVERAL_CLUSTERS, text=text)
+    return ComposeReading(request=None, problems=(problem,))
+
+
+def _refuse_without(bodies: Bodies, notes: Notes, repository: str) -> None:
     """No etcd is seen; another file may say that there is one."""
     for name, body in bodies.items():
         if "extends" in body:
             refuse_elsewhere(name, body["extends"], notes)
+        elif not is_off(body) and may_start_etcd(body, repository):
+            _refuse_script(name, notes)
     if not notes.problems:
         text = say("No service of the file runs etcd.")
         notes.refuse("", "services", "compose_no_etcd", text)
@@ -160,6 +217,10 @@ class _Import:
             )
             self.notes.refuse("", "services", "compose_members", text)
             return _told(self.notes, None)
+        groups = separate_clusters(services)
+        codes = {problem.code for problem in self.notes.problems}
+        if len(groups) > 1 and not codes & _SETTINGS_UNREAD:
+            return _several_clusters(groups)
         release = read_release(members, self.version, self.notes)
         names = {peer.service.name for peer in members}
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]

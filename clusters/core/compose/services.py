@@ -16,8 +16,8 @@ from clusters.core.compose.settings import (
     Settings,
     SettingsReader,
     note_variables,
-    runs_etcd,
 )
+from clusters.core.compose.shell import starts_etcd
 from clusters.core.compose.variables import fill
 from clusters.core.compose.volumes import note_volume
 from clusters.core.text import say
@@ -51,6 +51,7 @@ _MOST_ENTRIES = 64
 _CLIENTS = frozenset({"etcdctl", "etcdutl"})
 # How a script begins one.
 _STARTS = re.compile(r"etcd --|bin/etcd |exec etcd\b")
+_SCRIPT_FILE = re.compile(r"\.(ba)?sh\b")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -82,17 +83,32 @@ def kind_of(name: str, body: Mapping[str, object], repository: str = "") -> Kind
     picture = _picture(body, repository)
     program = settings.program
     told = bool(_DECISIVE & {*settings.values})
-    if program == "etcd" or (program and runs_etcd(program)):
+    if program == "etcd":
         return Kind.ETCD
     if not program:
         named = looks_like_etcd(picture) or ("etcd" in picture.name and told)
         serves = bool(_SERVERS & {*settings.values})
         return Kind.ETCD if named or serves else Kind.OTHER
-    if program in _CLIENTS or not looks_like_etcd(picture):
+    if program in _CLIENTS:
         return Kind.OTHER
-    words = str(body.get("command")) + str(body.get("entrypoint"))
-    starts = _STARTS.search(words) is not None
-    return Kind.SCRIPT if starts or told else Kind.OTHER
+    line = _command_line(body)
+    if looks_like_etcd(picture):
+        starts = told or starts_etcd(line) or _STARTS.search(line) is not None
+    else:
+        starts = program == "sh" and starts_etcd(line)
+    return Kind.SCRIPT if starts else Kind.OTHER
+
+
+def may_start_etcd(body: Mapping[str, object], repository: str = "") -> bool:
+    """Whether an etcd image runs a script file, whose content is not known here."""
+    runs_file = _SCRIPT_FILE.search(_command_line(body)) is not None
+    return runs_file and looks_like_etcd(_picture(body, repository))
+
+
+def _command_line(body: Mapping[str, object]) -> str:
+    parts = (body.get(key) or "" for key in ("entrypoint", "command"))
+    lists = (part if isinstance(part, list) else [part] for part in parts)
+    return " ".join(str(word) for words in lists for word in words)
 
 
 def read_service(

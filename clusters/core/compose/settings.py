@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.shell import SHELLS, read_script, runs_etcd, without_wrappers
 from clusters.core.compose.variables import fill
 from clusters.core.text import NOTHING, quote, say
 
@@ -41,8 +42,6 @@ _VARIABLE = re.compile(r"\$\{?([A-Za-z_][A-Za-z0-9_]*)")
 _MAY_MISS = frozenset({"discovery", "discovery_token"})
 
 _MOST_WORDS = 500
-_SHELLS = frozenset({"sh", "bash", "ash", "dash"})
-_SHELL_WORDS = frozenset(";&|<>`\n$()")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -73,10 +72,13 @@ class SettingsReader:
         self.notes = notes
         # Variables of the command without a value, and what the file says of them.
         self._open: dict[str, str] = {}
+        # Variables that a shell script sets for etcd.
+        self._exported: dict[str, str] = {}
 
     def read(self, body: Mapping[str, object]) -> Settings:
         environment = dict(self._environment(body.get("environment")))
         program, flags = self._command(body)
+        environment |= self._exported
         told = {
             name.removeprefix(PREFIX).lower(): value
             for name, value in environment.items()
@@ -151,24 +153,29 @@ class SettingsReader:
             *self._words("entrypoint", body.get("entrypoint")),
             *self._words("command", body.get("command")),
         ]
-        while words and words[0] in {"exec", "--"}:
-            words = words[1:]
+        words = without_wrappers(words)
         if not words or words[0].startswith("-"):
             return "", self._flags(words)
+        if runs_etcd(words[0]):
+            return "etcd", self._flags(words[1:])
         program = words[0].rpartition("/")[2]
-        if program in _SHELLS:
-            return self._shell(words[1:])
-        return program, self._flags(words[1:]) if runs_etcd(words[0]) else {}
+        return self._shell(words[1:]) if program in SHELLS else (program, {})
 
     def _shell(self, words: Sequence[str]) -> tuple[str, dict[str, str]]:
-        """`sh -c "etcd …"` is read when it is nothing but that one command."""
-        script = words[-1] if words else ""
-        if "etcd " not in f"{script} " or _SHELL_WORDS & set(script):
+        script = read_script(words, self._open)
+        if script is None:
             return "sh", {}
-        inner = self._split("command", script.removeprefix("exec "))
-        if inner and runs_etcd(inner[0]):
-            return "etcd", self._flags(inner[1:])
-        return "sh", {}
+        if script.preparations:
+            text = say(
+                "etcd is started directly. These commands of the shell script are not "
+                "run: {names}.",
+                names=shown(script.preparations),
+            )
+            self.notes.change(self.service, "command", text)
+        for name, value in script.environment.items():
+            self._must_be_filled(name.removeprefix(PREFIX).lower(), value)
+            self._exported[name] = HIDDEN if SECRET.search(name) else value
+        return "etcd", self._flags(script.arguments)
 
     def _words(self, key: str, written: object) -> list[str]:
         match written:
@@ -227,11 +234,6 @@ class SettingsReader:
     def _wrong(self, key: str, written: object) -> None:
         text = say("“{value}” is not valid here.", value=shown(written))
         self.notes.refuse(self.service, key, "compose_invalid", text)
-
-
-def runs_etcd(word: str) -> bool:
-    """Whether the first word of a command starts etcd: bitnami's script does, too."""
-    return word.rpartition("/")[2] == "etcd" or word.endswith("/etcd/run.sh")
 
 
 def note_variables(

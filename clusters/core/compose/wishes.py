@@ -133,7 +133,7 @@ def _note_installed(service: str, image: Text, chosen: str, notes: Notes) -> Non
     )
     if chosen:
         text = say(
-            "The etcd {version} installed on this machine is used instead of {image}.",
+            "Processes do not use {image}. They need etcd {version} on this machine.",
             version=chosen,
             image=image,
         )

@@ -50,6 +50,12 @@ class Command(BuildingCommand):
                 _("discovery token in the file: keep (default) or renew"),
             ),
             (
+                "--service",
+                "",
+                "NAME",
+                _("if the file has several clusters: a service of the one to import"),
+            ),
+            (
                 "--env-file",
                 "",
                 "PATH",
@@ -89,6 +95,7 @@ class Command(BuildingCommand):
             name=given.name,
             version=given.version,
             hosts=tuple(given.host),
+            service=given.service,
             discovery=given.discovery,
             env_file=_text(env_file, "env-file") if env_file else "",
         )

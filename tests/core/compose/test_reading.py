@@ -428,13 +428,12 @@ def test_every_contradiction_is_named():
 
 def test_tls_is_refused_rather_than_lost():
     reading = read("tls")
-    assert codes(reading) == ["compose_tls"] * 3
+    assert codes(reading) == ["compose_tls"]
     assert not any("PEER_AUTO_TLS" in line for line in told(reading.not_understood))
 
 
 def test_members_that_would_be_clusters_of_their_own_are_refused():
     assert codes(read_services({"a": member(), "b": member()})) == [
-        "compose_not_one_cluster",
         "compose_not_one_cluster",
     ]
 
@@ -747,8 +746,8 @@ def test_as_processes_members_have_no_image_no_network_and_no_volume():
     all_three = "etcd1, etcd2, etcd3"
     for line in (
         (
-            f"{all_three}: image | The etcd 3.5.1 installed on this machine is used "
-            "instead of quay.io/coreos/etcd:v3.5.1."
+            f"{all_three}: image | Processes do not use quay.io/coreos/etcd:v3.5.1. "
+            "They need etcd 3.5.1 on this machine."
         ),
         (
             f"{all_three}: networks | Ignored: the members will run as processes on "

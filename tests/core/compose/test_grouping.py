@@ -1,0 +1,45 @@
+"""A Compose file with several clusters says so, and one of them can be chosen."""
+
+from clusters.core.compose.reading import read_compose
+from tests.core.compose.test_reading import codes, member, told
+
+
+def cluster(prefix, flags=""):
+    """Three services; every cluster has the same member names."""
+    urls = {n: f"http://{prefix}{n}:2380" for n in (1, 2, 3)}
+    peers = ",".join(f"m{n}={url}" for n, url in urls.items())
+    return {
+        f"{prefix}{n}": member(
+            command=f"etcd --name m{n} --initial-cluster {peers} "
+            f"--initial-advertise-peer-urls {url} {flags}"
+        )
+        for n, url in urls.items()
+    }
+
+
+def read(service):
+    services = cluster("a") | cluster("b", "--cert-file /c --key-file /k")
+    return read_compose({"services": services}, name="x", version="", service=service)
+
+
+def test_the_clusters_are_listed_in_one_problem():
+    (problem,) = read("").problems
+    assert "2 separate clusters: a1, a2, a3; b1, b2, b3." in str(problem.text)
+
+
+def test_a_service_chooses_its_whole_cluster():
+    reading = read("a2")
+    assert reading.request.member_names == ("m1", "m2", "m3")
+    assert "b1, b2, b3 | Ignored: it belongs to another cluster." in told(
+        reading.changed
+    )
+
+
+def test_tls_is_refused_once_for_each_service():
+    reading = read("b1")
+    assert codes(reading) == ["compose_tls"] * 3
+    assert "--cert-file, --key-file" in str(reading.problems[0].text)
+
+
+def test_an_unknown_service_is_refused():
+    assert codes(read("c")) == ["compose_service_unknown"]
