@@ -7,7 +7,7 @@ _ROWS = (
     RequestField(
         name="address",
         label=say("Address"),
-        help=say("A folder on the panel's machine, or s3://BUCKET/FOLDER."),
+        help=say("A folder, s3://BUCKET/FOLDER, or a bucket's URL or ARN."),
         longest=1000,
         sample="ADDRESS",
     ),

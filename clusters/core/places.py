@@ -57,7 +57,8 @@ class PlaceAddress:
     def server(self) -> str:
         """Its URL; that of AWS when none was named."""
         region = self.region or _HOME_REGION
-        url = self.endpoint.rstrip("/") or f"https://s3.{region}.amazonaws.com"
+        domain = "amazonaws.com.cn" if region.startswith("cn-") else "amazonaws.com"
+        url = self.endpoint.rstrip("/") or f"https://s3.{region}.{domain}"
         if not self.virtual_host:
             return url
         scheme, _, host = url.partition("://")
@@ -120,7 +121,8 @@ def _folder_problems(where: PlaceAddress) -> Iterator[Problem]:
             "Enter a folder that begins with /, or a bucket such as s3://backups/etcd."
         )
         yield _problem("address", "address_invalid", text)
-    elif ".." in parts or "." in parts or where.address.strip("/") == "":
+        return  # it may be meant as a bucket
+    if ".." in parts or "." in parts or where.address.strip("/") == "":
         text = say("Enter the folder's full path, without “.” and “..”.")
         yield _problem("address", "address_invalid", text)
     for name in ("endpoint", "region", "virtual_host", "ca"):

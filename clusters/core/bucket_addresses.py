@@ -1,0 +1,154 @@
+"""Read bucket addresses as providers' consoles print them: URIs, ARNs and URLs."""
+
+import re
+from dataclasses import replace
+from urllib.parse import parse_qs, unquote
+
+from clusters.core.addresses import url_problem
+from clusters.core.errors import Problem, SpecError
+from clusters.core.places import BUCKET, PlaceAddress
+from clusters.core.text import Text, say
+
+_URI = re.compile(r"(?P<scheme>s3[an]?|gs|oss|cos|b2|r2)://(?P<path>.*)", re.IGNORECASE)
+_ARN = re.compile(r"arn:(?P<partition>aws[a-z-]*):s3:::(?P<path>.*?)(/\*)?")
+_URL = re.compile(
+    r"(?P<scheme>https?://)?(?P<host>[^/?#\s]+)(?P<path>/[^?#]*)?"
+    r"(\?(?P<query>[^#]*))?(#.*)?",
+    re.IGNORECASE,
+)
+_AWS_CONSOLE = re.compile(r"([a-z0-9.-]+\.)?console\.(aws\.amazon\.com|amazonaws\.cn)")
+_CONSOLE_PATH = re.compile(r"/s3/buckets/(?P<bucket>[^/]+)/?")
+_REGION = r"(?P<region>[a-z0-9-]+?)"
+# Host names of S3 services. The name of a bucket may come before each.
+_SERVICES = tuple(
+    re.compile(rf"((?P<bucket>[a-z0-9.-]+?)\.)??(?P<server>{server})")
+    for server in (
+        (
+            r"s3(-fips)?(\.dualstack)?([.-](?P<region>[a-z]{2}(-[a-z]+)+-\d+))?"
+            r"\.amazonaws\.com(\.cn)?"
+        ),
+        rf"s3\.{_REGION}\.(backblazeb2\.com|wasabisys\.com|scw\.cloud)",
+        rf"(s3\.)?oss-{_REGION}(-internal)?\.aliyuncs\.com",
+        rf"cos\.{_REGION}\.myqcloud\.com",
+        rf"{_REGION}\.(digitaloceanspaces|your-objectstorage)\.com",
+        r"[0-9a-f]{32}(\.eu|\.fedramp)?\.r2\.cloudflarestorage\.com",
+        r"storage\.googleapis\.com",
+    )
+)
+# These refuse requests that have the bucket in the path.
+_VIRTUAL_HOSTS_ONLY = (".aliyuncs.com", ".myqcloud.com")
+_GOOGLE = "https://storage.googleapis.com"
+
+
+def parse_address(given: PlaceAddress) -> PlaceAddress:
+    """The same destination as s3://BUCKET/FOLDER, with its endpoint and region.
+
+    Anything that is no bucket address is returned unchanged. SpecError if the fields
+    contradict each other, or do not say which server is meant.
+    """
+    address = given.address.strip()
+    where = replace(given, endpoint=given.endpoint.strip(), region=given.region.strip())
+    if uri := _URI.fullmatch(address):
+        return _with_endpoint(_from_uri(where, uri))
+    if arn := _ARN.fullmatch(address):
+        return _with_endpoint(_from_arn(where, arn))
+    url = _URL.fullmatch(address)
+    if url and _AWS_CONSOLE.fullmatch(url["host"].lower()):
+        return _with_endpoint(_from_console(where, url))
+    if url and (url["scheme"] or _service(url["host"])):
+        return _from_url(where, url)
+    return given
+
+
+def _from_uri(where: PlaceAddress, uri: re.Match[str]) -> PlaceAddress:
+    scheme = uri["scheme"].lower()
+    endpoint = where.endpoint or (_GOOGLE if scheme == "gs" else "")
+    if not endpoint and not scheme.startswith("s3"):
+        text = say("Enter the S3 endpoint that your provider shows for this bucket.")
+        raise _refused("endpoint", "endpoint_missing", text)
+    return replace(where, address=BUCKET + uri["path"], endpoint=endpoint)
+
+
+def _from_arn(where: PlaceAddress, arn: re.Match[str]) -> PlaceAddress:
+    if arn["partition"] != "aws" and not (where.region or where.endpoint):
+        raise _refused("region", "region_missing", say("Enter the bucket's region."))
+    return replace(where, address=BUCKET + arn["path"])
+
+
+def _from_console(where: PlaceAddress, url: re.Match[str]) -> PlaceAddress:
+    page = _CONSOLE_PATH.fullmatch(url["path"] or "")
+    if page is None:
+        raise _no_bucket()
+    query = {name: values[0] for name, values in parse_qs(url["query"] or "").items()}
+    return replace(
+        where,
+        address=f"{BUCKET}{page['bucket']}/{query.get('prefix', '')}".rstrip("/"),
+        region=where.region or query.get("region", ""),
+    )
+
+
+def _from_url(where: PlaceAddress, url: re.Match[str]) -> PlaceAddress:
+    """At an unknown server the bucket is in the path, unless `virtual_host` is set."""
+    host, bucket = url["host"].lower(), ""
+    if wrong := url_problem(_scheme(url) + host):
+        raise _refused("address", "address_invalid", wrong)
+    if service := _service(host):
+        bucket = service.get("bucket", "")
+    elif where.virtual_host:
+        bucket, _, host = host.partition(".")
+    path = f"{bucket}{unquote(url['path'] or '')}".strip("/")
+    if not path or not host or url["query"]:
+        raise _no_bucket()
+    named = replace(where, address=BUCKET + path)
+    found = _with_endpoint(replace(named, endpoint=_scheme(url) + host))
+    if where.endpoint and _with_endpoint(named).endpoint.rstrip("/") != found.endpoint:
+        text = say("The address names another server. Leave this field empty.")
+        raise _refused("endpoint", "endpoint_conflict", text)
+    return found
+
+
+def _with_endpoint(where: PlaceAddress) -> PlaceAddress:
+    """Take the bucket out of the endpoint, and the region from its host name."""
+    url = _URL.fullmatch(where.endpoint)
+    if url is None or url["query"] or url["host"].endswith(":"):
+        return where  # empty, or refused by `place_problems`
+    host, path = url["host"].lower(), (url["path"] or "").rstrip("/")
+    if path in {f"/{where.bucket}", f"/{where.bucket}/{where.prefix}"}:
+        path = ""
+    service = _service(host)
+    if not service:
+        return replace(where, endpoint=_scheme(url) + host + path)
+    if path or service.get("bucket", where.bucket) != where.bucket:
+        text = say("This URL names another bucket or folder than the address does.")
+        raise _refused("endpoint", "endpoint_conflict", text)
+    # No wildcard certificate covers a bucket name with a dot.
+    in_host = "bucket" in service and "." not in where.bucket
+    return replace(
+        where,
+        endpoint=_scheme(url) + service["server"],
+        region=where.region or service.get("region", ""),
+        virtual_host=where.virtual_host
+        or in_host
+        or host.endswith(_VIRTUAL_HOSTS_ONLY),
+    )
+
+
+def _service(host: str) -> dict[str, str]:
+    """Server, bucket and region in the host name of a known service; else empty."""
+    for pattern in _SERVICES:
+        if found := pattern.fullmatch(host.lower()):
+            return {name: part for name, part in found.groupdict().items() if part}
+    return {}
+
+
+def _scheme(url: re.Match[str]) -> str:
+    return (url["scheme"] or "https://").lower()
+
+
+def _no_bucket() -> SpecError:
+    text = say("Enter the URL of a bucket, such as https://s3.example.com/backups.")
+    return _refused("address", "address_invalid", text)
+
+
+def _refused(field: str, code: str, text: Text) -> SpecError:
+    return SpecError([Problem(field=field, code=code, text=text)])
