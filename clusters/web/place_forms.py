@@ -30,16 +30,48 @@ class PlaceForm(forms.Form):
         required=False,
         help_text=_("Lowercase letters, digits and hyphens."),
     )
+    encrypt = forms.CharField(label=_("Encryption"), max_length=20, required=False)
+    passphrase_again = forms.CharField(
+        label=_("Repeat the passphrase"),
+        max_length=PLACE_FIELDS["passphrase"].longest,
+        required=False,
+        strip=False,
+        help_text=_("If it is lost, nobody can open the copies without this panel."),
+    )
 
     def __init__(self, *given: Any, **named: Any) -> None:
         super().__init__(*given, **named)
         self.fields.update(request_fields(PLACE_FIELDS))
         for name in SECRET_FIELDS:
             self.fields[name].strip = False  # type: ignore[attr-defined]  # a text
+        self.fields["passphrase"].help_text = _(
+            "You need it to open the copies on another panel. It cannot be changed."
+        )
 
     @property
     def is_bucket(self) -> bool:
         return self.data.get("kind") == BUCKET
+
+    @property
+    def encrypts(self) -> bool:
+        """A request without the choice encrypts if it has a passphrase."""
+        choice = self.data.get("encrypt")
+        return choice != "no" if choice else bool(self.data.get("passphrase"))
+
+    def clean(self) -> None:
+        """Passphrases are never sent back, so an empty one must not mean "no"."""
+        if not self.encrypts:
+            self.cleaned_data["passphrase"] = ""
+        elif not self.data.get("passphrase"):
+            self.add_error("passphrase", _("Enter a passphrase to encrypt the copies."))
+        elif "encrypt" in self.data and self.data["passphrase"] != self.data.get(
+            "passphrase_again"
+        ):
+            self.add_error("passphrase_again", _("The two passphrases differ."))
+        address = self.cleaned_data.get("address", "")
+        if not self.is_bucket and address and not address.startswith("/"):
+            words = _("A folder begins with /. For a bucket, choose “An S3 bucket”.")
+            self.add_error("address", words)
 
     def to_request(self) -> PlaceRequest:
         """The request; what could not be read is as if it had been left empty."""

@@ -1,5 +1,6 @@
 """Places that keep copies of snapshots: the list, a new one, its key and its end."""
 
+from http import HTTPStatus
 from uuid import UUID
 
 from django.contrib import messages
@@ -34,11 +35,13 @@ def add(request: HttpRequest) -> HttpResponse:
     """The form of a new one."""
     authorise(asker(request))
     if request.method != "POST":
-        form = PlaceForm({"kind": FOLDER})
+        form = PlaceForm({"kind": FOLDER, "encrypt": "yes"})
         form.errors.clear()
         return render(request, "places/form.html", {"form": form})
     form = PlaceForm(request.POST)
-    form.is_valid()
+    if not form.is_valid():
+        status: int = HTTPStatus.UNPROCESSABLE_ENTITY
+        return render(request, "places/form.html", {"form": form}, status=status)
     try:
         place = actions.add_place(asker(request), form.to_request())
     except SpecError as error:
