@@ -1,12 +1,15 @@
 """The doorbell: look at one thing. Every task may come twice, or not at all."""
 
+import os
 import uuid
 from collections.abc import Callable
 
+from billiard.process import current_process
 from celery import shared_task
 
 from clusters.engine import (
     checking,
+    copy_process,
     logins,
     places,
     run,
@@ -66,9 +69,18 @@ def watch_snapshots() -> None:
 
 @shared_task
 def visit_place(place_id: int) -> None:
-    """Copy snapshots to one place, and bring back what is needed."""
-    if wiring.shelf().is_usable():
+    """Copy snapshots to one place, and bring back what is needed.
+
+    A worker only starts the process that does it; a direct call does it here.
+    """
+    if not wiring.shelf().is_usable():
+        return
+    if visit_place.request.called_directly or visit_place.request.is_eager:
         places.visit(place_id, wiring.shelf(), shutdown.is_asked)
+    elif place_id in places.due():  # a late duplicate must not cut a pause short
+        # Processes of the pool are replaced now and then; their parent stays.
+        in_pool = getattr(current_process(), "index", None) is not None
+        copy_process.start(place_id, os.getppid() if in_pool else os.getpid())
 
 
 def _look_at_snapshots() -> None:
@@ -125,10 +137,13 @@ def is_overdue() -> bool:
     return sweep.is_overdue()
 
 
-def reconcile(is_asked_to_end: Callable[[], bool]) -> int:
+def reconcile(
+    is_asked_to_end: Callable[[], bool], *, background_copies: bool = False
+) -> int:
     """Do here and now what the bell and beat would have others do.
 
-    Returns how many operations were gone on with. It needs no broker.
+    Returns how many operations were gone on with. It needs no broker. With
+    `background_copies`, copies to places go on for as long as this process lives.
     """
     sweep.look_at_hosts()
     with shutdown.asked_by(is_asked_to_end):
@@ -145,6 +160,9 @@ def reconcile(is_asked_to_end: Callable[[], bool]) -> int:
     for place_id in places.due():
         if not wiring.shelf().is_usable():
             break
+        if background_copies:
+            copy_process.start(place_id, os.getpid())
+            continue
         places.visit(place_id, wiring.shelf(), lambda: is_asked_to_end() or has_work())
     return advanced
 

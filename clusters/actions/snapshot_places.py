@@ -7,6 +7,7 @@ from django.db import IntegrityError, transaction
 
 from clusters.actions.asking import Asker, Right, authorise
 from clusters.actions.ringing import ring_snapshots
+from clusters.core.bucket_addresses import parse_address
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.places import PlaceRequest, key_problems, place_problems
 from clusters.core.text import say
@@ -19,10 +20,14 @@ from clusters.queries.snapshots import kept_snapshot
 def add_place(asker: Asker, request: PlaceRequest) -> Place:
     """Remember it; a worker opens it at once, and copies what there is."""
     authorise(asker)
+    request = replace(request, where=parse_address(request.where))
     if wrong := (*place_problems(request), *name_taken(request.name)):
         raise SpecError(wrong)
     place = Place(
-        name=request.name, where=asdict(request.where), created_by=asker.user
+        name=request.name,
+        where=asdict(request.where),
+        is_encrypted=bool(request.secrets.passphrase),
+        created_by=asker.user,
     ).seal_secrets(request.secrets)
     try:
         with transaction.atomic():
@@ -87,7 +92,7 @@ def fetch_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Snapshot:
 
 def _look_now(place: Place) -> Place:
     Place.objects.filter(pk=place.pk).update(
-        failures=0, next_try_at=None, listed_at=None
+        failures=0, next_try_at=None, listed_at=None, rejects_checksums=False
     )
     transaction.on_commit(ring_snapshots)
     place.refresh_from_db()

@@ -1,7 +1,7 @@
 """Take, keep and hand out snapshots."""
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -15,14 +15,16 @@ from clusters.actions.asking import Asker, active_operation, authorise, once
 from clusters.actions.finding import find_cluster
 from clusters.actions.giving_way import start_instead
 from clusters.actions.ringing import ring_snapshots
-from clusters.core.errors import ConflictError, NotFoundError, PanelError
+from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
+from clusters.core.rules import unaccepted
 from clusters.core.snapshots import FOLDER, file_of
 from clusters.core.text import say
-from clusters.models import Operation, Snapshot
+from clusters.models import Operation, PlaceCopy, Snapshot
 from clusters.models.folder_identity import adopt_folder
 from clusters.models.operation import COPYING, Kind
 from clusters.models.roles import only_looks
 from clusters.models.room import keys_in_use
+from clusters.queries.snapshot_places import deletion_warnings
 from clusters.queries.snapshots import kept_snapshot
 
 
@@ -57,7 +59,9 @@ def pin_snapshot(asker: Asker, snapshot_id: uuid.UUID, *, pinned: bool) -> Snaps
     return _change(snapshot_id, pinned=pinned)
 
 
-def delete_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> Snapshot:
+def delete_snapshot(
+    asker: Asker, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
+) -> Snapshot:
     """Its files are gone in a moment, and nothing brings them back."""
     authorise(asker)
     if kept_snapshot(snapshot_id).key in keys_in_use():
@@ -66,7 +70,13 @@ def delete_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> Snapshot:
             code="snapshot_in_use",
             advice=say("Wait until it has ended, or cancel it."),
         )
-    return _change(snapshot_id, deleted_at=Now())
+    warnings = deletion_warnings(snapshot_id)
+    if refused := unaccepted(warnings, accept):
+        raise SpecError(refused)
+    with transaction.atomic():
+        if warnings:
+            PlaceCopy.objects.filter(snapshot=snapshot_id).update(is_foreign=False)
+        return _change(snapshot_id, deleted_at=Now())
 
 
 def adopt_snapshot_folder(asker: Asker) -> Path:

@@ -1,8 +1,13 @@
 """Copy snapshots to a place, bring them back, and take away what was deleted."""
 
+import fcntl
 import hashlib
+import os
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
 from datetime import timedelta
+from pathlib import Path
 
 from django.db.models import QuerySet
 from django.utils import timezone
@@ -11,14 +16,18 @@ from clusters.core.errors import BackendError
 from clusters.core.snapshots import Manifest
 from clusters.core.text import say
 from clusters.disk import refusals_told
+from clusters.engine.copy_index import CopyIndex
 from clusters.engine.pacing import Pace
 from clusters.engine.shelf import Shelf
-from clusters.models import Place, PlaceCopy, Snapshot
+from clusters.models import Installation, Place, PlaceCopy, Snapshot
+from clusters.models.room import keys_in_use
 from clusters.snapshots.places import SnapshotPlace
 
 _PIECE_BYTES = 1 << 20
 # Not each time: whoever pays for traffic would pay twice.
 _COMPARED_EVERY = timedelta(days=1)
+# Codes of errors that say that a copy is wrong, not that the place is out of reach.
+DAMAGED = ("copy_altered", "copy_damaged", "copy_missing")
 
 
 def missing(place: Place) -> QuerySet[Snapshot]:
@@ -28,7 +37,8 @@ def missing(place: Place) -> QuerySet[Snapshot]:
 
 
 def deleted(place: Place) -> QuerySet[PlaceCopy]:
-    return PlaceCopy.objects.filter(place=place, snapshot__deleted_at__isnull=False)
+    copies = PlaceCopy.objects.filter(place=place, snapshot__deleted_at__isnull=False)
+    return copies.exclude(snapshot__key__in=keys_in_use())
 
 
 def asked_back(place: Place) -> QuerySet[PlaceCopy]:
@@ -51,64 +61,48 @@ class Copier:
         self._files = files
         self._shelf = shelf
         self._pace = pace
+        self.index = CopyIndex(place, files, pace)
 
-    def list_all(self) -> None:
-        """Let the table say what the place has, whoever has put it there."""
-        self._files.tidy()
-        there = self._files.keys()
-        copies = PlaceCopy.objects.filter(place=self._place)
-        known = dict(copies.values_list("snapshot__key", "pk"))
-        for key in known.keys() - there:
-            copies.filter(pk=known[key]).delete()
-        for key in sorted(there - known.keys(), key=_by_time, reverse=True):
-            self._pace.check()
-            if row := self._row(key):
-                PlaceCopy.objects.get_or_create(place=self._place, snapshot=row)
-
-    def bring_back(self) -> None:
-        """First of all: somebody waits."""
-        for copy in asked_back(self._place).select_related("snapshot"):
-            row = copy.snapshot
-            taken = Manifest.from_json(row.manifest)
+    def bring_back(self, row: Snapshot) -> None:
+        """Download one snapshot, unless it arrives from another place first."""
+        with _locked(self._shelf.folder.data(row.key).parent):
+            if not asked_back(self._place).filter(snapshot=row).exists():
+                return
+            taken = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
             self._shelf.folder.begin_anew(row.key)
             pieces = _compared(self._files.pieces(row.key), taken.sha256)
             self._shelf.folder.save(taken, self._pace.of(pieces), self._pace.check)
             Snapshot.objects.filter(pk=row.pk).update(is_here=True, wanted_here=False)
 
     def take_away(self) -> None:
-        """What was deleted here goes there, too."""
+        """Delete the copies of deleted snapshots, unless another panel needs them."""
         for copy in deleted(self._place).select_related("snapshot"):
             self._pace.check()
-            self._files.remove(copy.snapshot.key)
-            copy.delete()
+            self.index.read(copy.snapshot.key)
+            if deleted(self._place).filter(pk=copy.pk).exists():
+                self._files.remove(copy.snapshot.key)
+                copy.delete()
 
-    def copy_new(self) -> None:
-        """Whatever is newer than the last visit."""
-        for row in missing(self._place):
-            self._pace.check()
-            taken = self._shelf.folder.manifest(row.key)
-            if taken is None:  # deleted meanwhile
-                continue
-            self._files.save(taken, self._pace.of(self._read(row.key)))
-            if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
-                self._files.remove(row.key)  # it would come back as a new one
-                continue
-            copy, _ = PlaceCopy.objects.get_or_create(place=self._place, snapshot=row)
-            if self._wants_comparison(row):
-                self._compare(copy, taken)
-
-    def _row(self, key: str) -> Snapshot | None:
-        if row := Snapshot.objects.filter(key=key).first():
-            return row
-        taken = self._files.manifest(key)
-        if taken is None or taken.key != key:
-            return None
-        row = Snapshot.of(key, taken)
-        row.is_here = False
-        row.save(force_insert=True)
-        return row
+    def copy(self, row: Snapshot) -> bool:
+        """Upload one snapshot; False if it was deleted meanwhile."""
+        self._pace.check()
+        taken = self._shelf.folder.manifest(row.key)
+        if taken is None:
+            return False
+        self._files.save(taken, self._pace.of(self._read(row.key)), Installation.mark())
+        if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
+            self._files.remove(row.key)  # it would come back as a new one
+            return False
+        copy, _ = PlaceCopy.objects.get_or_create(
+            place=self._place, snapshot=row, defaults={"pinned": taken.pinned}
+        )
+        if self._wants_comparison(row):
+            self._compare(copy, taken)
+        return True
 
     def _wants_comparison(self, row: Snapshot) -> bool:
+        if self._place.rejects_checksums:
+            return True
         since = timezone.now() - _COMPARED_EVERY
         copies = PlaceCopy.objects.filter(place=self._place, compared_at__gt=since)
         return not copies.filter(snapshot__cluster_uuid=row.cluster_uuid).exists()
@@ -119,9 +113,10 @@ class Copier:
             back = _compared(self._files.pieces(taken.key), taken.sha256)
             for _piece in self._pace.of(back):
                 pass
-        except BackendError:
-            self._files.remove(taken.key)
-            copy.delete()
+        except BackendError as error:
+            if error.code in DAMAGED or self._place.rejects_checksums:
+                self._files.remove(taken.key)
+                copy.delete()
             raise
         copy.compared_at = timezone.now()
         copy.save(update_fields=["compared_at"])
@@ -133,8 +128,18 @@ class Copier:
                 yield piece
 
 
-def _by_time(key: str) -> str:
-    return key.rpartition("/")[2]
+@contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    """Each place has its own process, and two may have the same snapshot."""
+    with refusals_told(folder):
+        folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        folder.mkdir(mode=0o700, exist_ok=True)
+        handle = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(handle, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(handle)
 
 
 def _compared(pieces: Iterable[bytes], sha256: str) -> Iterator[bytes]:

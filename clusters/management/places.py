@@ -36,9 +36,16 @@ def _place(place: PlaceRow) -> tuple[str, ...]:
         str(place.copies),
         filesizeformat(place.size).replace("\xa0", " "),
         str(place.waiting),
-        _("yes") if place.is_encrypted else "-",
+        _("yes") if place.is_encrypted else _("no"),
         place.address,
     )
+
+
+def disk_warnings(places: Sequence[PlaceRow]) -> list[str]:
+    words = _(
+        "It is on the panel's own disk: one disk failure loses snapshots and copies."
+    )
+    return [f"{place.name}: {words}" for place in places if place.on_panel_disk]
 
 
 def await_look(name: str) -> PlaceRow:

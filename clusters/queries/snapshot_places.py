@@ -1,5 +1,6 @@
 """Places that keep copies of snapshots, and how they are."""
 
+import uuid
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -32,6 +33,7 @@ class PlaceRow:
     waiting: int
     looked_at: datetime | None
     created_at: datetime
+    on_panel_disk: bool = False
 
 
 def place_list() -> tuple[PlaceRow, ...]:
@@ -44,10 +46,24 @@ def place_row(name: str) -> PlaceRow:
 
 def is_on_one_machine(cluster: str) -> bool:
     """Whether one machine has all members and all snapshots of a cluster."""
-    if Place.objects.exists():
+    if Place.objects.filter(on_panel_disk=False).exists():
         return False
     hosts = Host.objects.filter(members__cluster__name=cluster)
     return not any(map(machine_of, hosts))
+
+
+def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
+    """What a user must accept before a snapshot and its copies are deleted."""
+    shared = Place.objects.filter(copies__snapshot=snapshot_id, copies__is_foreign=True)
+    names = ", ".join(shared.values_list("name", flat=True))
+    if not names:
+        return ()
+    text = say(
+        "Another panel copied this snapshot to {names} and may rely on it. Deleting "
+        "the snapshot also deletes that copy.",
+        names=names,
+    )
+    return (Problem(field="accept", code="foreign_copy", text=text, can_accept=True),)
 
 
 def find_place(name: str) -> Place:
@@ -78,6 +94,7 @@ def _row(place: Place) -> PlaceRow:
         region=where.home_region if where.is_bucket else "",
         is_bucket=where.is_bucket,
         is_encrypted=place.is_encrypted,
+        on_panel_disk=place.on_panel_disk,
         usable=None if place.looked_at is None else not place.code,
         code=place.code,
         reason=stored(place.reason),

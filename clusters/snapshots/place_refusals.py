@@ -9,6 +9,7 @@ from obstore import exceptions as refusals
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, quote, say
 
+UNSUPPORTED = "place_unsupported"
 _STATUS = re.compile(r"status code: (\d{3})")
 # An S3 server says more than its status: <Code>SignatureDoesNotMatch</Code>.
 _CODE = re.compile(r"<Code>([A-Za-z]{1,60})</Code>")
@@ -18,20 +19,43 @@ _OWN_LINES = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
 _CERTIFICATE = re.compile(r"InvalidCertificate\(\s*(\w{1,60})")
 _INNERMOST = re.compile(r'(?:message|error): "([^"]{1,200})"')
 _NO_SPACE = "No space left on device"
+_WRONG_REGION = re.compile(
+    "redirect without LOCATION|<Code>(PermanentRedirect|AuthorizationHeaderMalformed"
+    "|IllegalLocationConstraintException|InvalidRegion)"
+)
+_NOT_S3 = re.compile("invalid list response", re.IGNORECASE)
+# Some servers refuse a header with 400 instead of 501.
+_UNKNOWN_HEADER = re.compile(
+    "not ?implemented|unsupported|not supported", re.IGNORECASE
+)
 
 
 @contextmanager
 def refusal() -> Iterator[None]:
     """Turn the errors of the client into BackendError or Unavailable.
 
-    `NotFoundError` and `AlreadyExistsError` pass: they are answers.
+    Where "not found" is an answer, the caller catches it inside of this block.
     """
     try:
         yield
-    except (refusals.NotFoundError, refusals.AlreadyExistsError, FileNotFoundError):
-        raise
     except (refusals.BaseError, OSError, ValueError) as error:
-        raise _told(str(error)) from error
+        raise _misaddressed(str(error)) or _told(str(error)) from error
+
+
+def _misaddressed(words: str) -> BackendError | None:
+    if _WRONG_REGION.search(words):
+        return BackendError(
+            say("The bucket is in another region."),
+            code="region_wrong",
+            advice=say("Remove this destination and add it with the bucket's region."),
+        )
+    if _NOT_S3.search(words):
+        return BackendError(
+            say("The server does not answer like an S3 server."),
+            code="endpoint_wrong",
+            advice=say("Use the URL of its S3 API, without the bucket."),
+        )
+    return None
 
 
 def _told(words: str) -> BackendError:
@@ -40,7 +64,7 @@ def _told(words: str) -> BackendError:
     number = status[1] if status else ""
     if number in _FORBIDDEN or "Permission denied" in words:
         return _refused(code[1] if code else number)
-    if number == _GONE:
+    if number == _GONE and "NoSuchUpload" not in words:
         return BackendError(
             say("There is no such bucket."),
             code="bucket_missing",
@@ -52,17 +76,20 @@ def _told(words: str) -> BackendError:
     if number:
         what = f"{number} {code[1] if code else ''}".strip()
         text = say("The server answered with an error: {what}.", what=what)
-        return Unavailable(text, code="place_failed")
+        lacks = number == "501" or (number == "400" and _UNKNOWN_HEADER.search(words))
+        return Unavailable(text, code=UNSUPPORTED if lacks else "place_failed")
     text = say("It does not answer: {why}", why=quote(_cause(words), 200))
     return Unavailable(text, code="place_silent")
 
 
 def _refused(what: str) -> BackendError:
+    of_bucket = say("Check the key and its permissions.")
+    of_folder = say("Give the panel's user write permission for this folder.")
     why: Text | str = quote(what, 60) if what else ""
     return BackendError(
         say("Access was refused ({why}).", why=why or "permission denied"),
         code="place_refused",
-        advice=say("Check the key and its permissions."),
+        advice=of_bucket if what else of_folder,
     )
 
 

@@ -7,11 +7,13 @@ one. The manifest comes last: what has none is not finished.
 
 import json
 import os
+import re
 from collections.abc import Generator, Iterable
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
-from tempfile import TemporaryFile
 from typing import Any
 
 import obstore
@@ -23,7 +25,8 @@ from clusters.core.places import PlaceAddress, Secrets
 from clusters.core.snapshots import KEY, Manifest
 from clusters.core.text import say
 from clusters.disk import refusals_told, sync_folder
-from clusters.snapshots.place_refusals import refusal
+from clusters.snapshots.place_refusals import UNSUPPORTED, refusal
+from clusters.snapshots.place_stores import bucket_store, folder_files, folder_store
 from clusters.snapshots.sealing import (
     lock_identity,
     new_identity,
@@ -34,37 +37,66 @@ from clusters.snapshots.sealing import (
 
 _MARK, _KEY = "etcdpanel.json", "etcdpanel-key.age"
 _DATA, _CARD, _SEALED = ".db", ".json", ".age"
-# Parts of an upload: a bucket takes at most 10,000 of them, which is 156 GB.
-_PART_BYTES = 16 << 20
+# S3's limits for the parts of an upload; 10,000 less a margin for encryption.
+_LEAST_PART_BYTES, _MOST_PARTS = 5 << 20, 9_900
 _READ_BYTES = 1 << 20
 _MOST_CARD_BYTES = 1 << 20
-# Of one answer; a large file may take as long as it moves on.
-_SILENCE = timedelta(seconds=30)
 _ABANDONED = timedelta(days=1)
+# Only names that the panel gives: the rest of a disk or bucket is somebody else's.
+# In a folder, the client writes to NAME#1 and then renames the file.
+_OWN_FILE = re.compile(
+    r"(?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
+    r"(?P<ending>\.(db|json)(\.age)?)(?P<unfinished>#\d+)?"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class StoredManifest:
+    """A manifest at a place, and the ID of the panel that wrote it, if recorded."""
+
+    manifest: Manifest
+    panel: str
 
 
 class SnapshotPlace:
     """One place. BackendError says why it refuses, Unavailable that it is silent."""
 
-    def __init__(self, where: PlaceAddress, secrets: Secrets) -> None:
+    def __init__(
+        self, where: PlaceAddress, secrets: Secrets, *, checksums: bool = True
+    ) -> None:
         self._where = where
         self._identity = secrets.identity
-        self._store = _bucket(where, secrets) if where.is_bucket else _folder(where)
+        self._store: S3Store | LocalStore
+        self._uploads: S3Store | LocalStore
+        if where.is_bucket:
+            client = partial(bucket_store, where, secrets, checksums=checksums)
+            self._store = client(for_uploads=False)
+            self._uploads = client(for_uploads=True)
+        else:
+            self._store = self._uploads = folder_store(where)
+
+    def shares_disk_with(self, path: Path) -> bool:
+        """Whether it is a folder on the file system that has, or will have, `path`."""
+        if self._where.is_bucket:
+            return False
+        existing = next(one for one in (path, *path.parents) if one.exists())
+        return existing.stat().st_dev == Path(self._where.address).stat().st_dev
 
     def begin(self, passphrase: str, *, is_known: bool) -> str:
         """Find what is there, or make it a place; answers its key, if it has one.
 
         One that `is_known` must be there already: an empty folder may be one whose disk
-        is not mounted.
+        is not mounted. One that was encrypted never goes on unencrypted.
         """
         mark = self._read_small(_MARK)
-        if mark is None and is_known:
+        if mark is None and (is_known or self._identity):
             raise BackendError(
                 say("It is empty. The panel has written there before."),
                 code="place_empty",
                 advice=say("Mount its disk, or remove the place and add it again."),
             )
         if mark is None:
+            self._listed()  # a wrong address fails here, before anything is written
             if passphrase:
                 self._create(_KEY, lock_identity(new_identity(), passphrase))
             mark = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
@@ -73,7 +105,7 @@ class SnapshotPlace:
         is_sealed = _is_sealed(mark)
         if is_sealed and not self._identity:
             self._identity = self._unlocked(passphrase)
-        if passphrase and not is_sealed:
+        if (passphrase or self._identity) and not is_sealed:
             raise BackendError(
                 say("The copies there are not encrypted."),
                 code="place_open",
@@ -83,46 +115,77 @@ class SnapshotPlace:
 
     def keys(self) -> frozenset[str]:
         """FOLDER/NAME of each snapshot that is whole there."""
-        names = {str(found["path"]) for found in self._listed()}
+        return frozenset(self.manifest_times())
+
+    def manifest_times(self) -> dict[str, datetime]:
+        """The same, each with the time when its manifest was last written."""
+        names = self._listed()
         data, card = self._ending(_DATA), self._ending(_CARD)
         keys = (name.removesuffix(card) for name in names if name.endswith(card))
-        return frozenset(k for k in keys if KEY.fullmatch(k) and f"{k}{data}" in names)
+        return {
+            k: names[f"{k}{card}"]
+            for k in keys
+            if KEY.fullmatch(k) and f"{k}{data}" in names
+        }
 
     def tidy(self) -> None:
         """Remove what a killed panel has left without a manifest a day ago."""
         old = datetime.now(UTC) - _ABANDONED
         found = self._listed()
-        names = {str(one["path"]) for one in found}
         data, card = self._ending(_DATA), self._ending(_CARD)
-        for one in found:
-            key = str(one["path"]).removesuffix(data)
-            is_alone = f"{key}{data}" == one["path"] and f"{key}{card}" not in names
-            if is_alone and KEY.fullmatch(key) and one["last_modified"] < old:
-                self.remove(key)
+        for name, modified in found.items():
+            file = _OWN_FILE.fullmatch(name)
+            if file is None or modified >= old:
+                continue
+            if file["unfinished"] and not self._where.is_bucket:
+                path = Path(self._where.address, name)
+                with refusals_told(path):
+                    path.unlink(missing_ok=True)
+            elif file["ending"] == data and f"{file['key']}{card}" not in found:
+                self.remove(file["key"])
 
     def manifest(self, key: str) -> Manifest | None:
         """What is known of one; None when that is not readable."""
-        found = self._read_small(f"{key}{self._ending(_CARD)}")
-        if found is None:
-            return None
-        with suppress(ValueError, BackendError):
-            clear = (
-                b"".join(opened([found], self._identity)) if self._identity else found
+        found = self.stored(key)
+        return found.manifest if found else None
+
+    def stored(self, key: str) -> StoredManifest | None:
+        """The same with the panel that wrote it."""
+        content = self._read_card(key)
+        with suppress(ValueError):
+            return StoredManifest(
+                Manifest.from_json(content), str(content.get("copied_by", ""))
             )
-            content = json.loads(clear)
-            return Manifest.from_json(content) if isinstance(content, dict) else None
         return None
 
-    def save(self, taken: Manifest, pieces: Iterable[bytes]) -> None:
+    def save(self, taken: Manifest, pieces: Iterable[bytes], panel: str = "") -> None:
         """Copy one there. If `pieces` fails, nothing of it is left."""
-        card = json.dumps(taken.as_json(), indent=2).encode()
-        self._write(f"{taken.key}{self._ending(_DATA)}", pieces)
-        self._write(f"{taken.key}{self._ending(_CARD)}", [card])
+        name = f"{taken.key}{self._ending(_DATA)}"
+        with refusal():
+            obstore.put(
+                self._uploads,
+                name,
+                iter(self._sealed(pieces)),
+                use_multipart=True,
+                chunk_size=max(_LEAST_PART_BYTES, taken.size // _MOST_PARTS),
+                max_concurrency=2,
+            )
+        self._sync(name)
+        self._write_card(taken.key, {**taken.as_json(), "copied_by": panel})
+
+    def pin(self, key: str, *, pinned: bool) -> None:
+        """Record a pin in the manifest, where other panels see it."""
+        if content := self._read_card(key):
+            self._write_card(key, {**content, "pinned": pinned})
 
     def pieces(self, key: str) -> Generator[bytes]:
         """The data of one, as it was before it was copied."""
         with refusal():
-            found = obstore.get(self._store, f"{key}{self._ending(_DATA)}")
+            try:
+                found = obstore.get(self._store, f"{key}{self._ending(_DATA)}")
+            except (refusals.NotFoundError, FileNotFoundError) as error:
+                text = say("The copy {name} is no longer there.", name=key)
+                raise BackendError(text, code="copy_missing") from error
         stream = _told(map(bytes, found.stream(min_chunk_size=_READ_BYTES)))
         return opened(stream, self._identity) if self._identity else stream
 
@@ -132,9 +195,33 @@ class SnapshotPlace:
             with refusal(), suppress(refusals.NotFoundError, FileNotFoundError):
                 obstore.delete(self._store, f"{key}{self._ending(ending)}")
 
-    def _listed(self) -> list[Any]:
+    def _listed(self) -> dict[str, datetime]:
+        """File names with their modification times."""
+        if not self._where.is_bucket:
+            return folder_files(Path(self._where.address))
         with refusal():
-            return [found for page in obstore.list(self._store) for found in page]
+            pages = obstore.list(self._store)
+            return {one["path"]: one["last_modified"] for page in pages for one in page}
+
+    def _read_card(self, key: str) -> dict[str, Any]:
+        """The JSON of a manifest; empty if it is missing or damaged."""
+        found = self._read_small(f"{key}{self._ending(_CARD)}")
+        if found is None:
+            return {}
+        with suppress(ValueError, BackendError):
+            clear = (
+                b"".join(opened([found], self._identity)) if self._identity else found
+            )
+            content = json.loads(clear)
+            return content if isinstance(content, dict) else {}
+        return {}
+
+    def _write_card(self, key: str, content: dict[str, Any]) -> None:
+        card = self._sealed([json.dumps(content, indent=2).encode()])
+        self._write_small(f"{key}{self._ending(_CARD)}", b"".join(card))
+
+    def _sealed(self, pieces: Iterable[bytes]) -> Iterable[bytes]:
+        return sealed(pieces, self._identity) if self._identity else pieces
 
     def _ending(self, ending: str) -> str:
         return f"{ending}{_SEALED}" if self._identity else ending
@@ -163,22 +250,26 @@ class SnapshotPlace:
             return bytes(found.bytes())
 
     def _create(self, name: str, content: bytes) -> None:
-        """Unless somebody else has done so just now."""
-        with refusal(), suppress(refusals.AlreadyExistsError):
-            obstore.put(self._store, name, content, mode="create")
+        """Write a file unless it exists. The caller reads back which one is there.
+
+        Some servers ignore the condition and some refuse it. In a folder it needs hard
+        links, which FAT and many network file systems lack.
+        """
+        if self._read_small(name) is not None:
+            return
+        try:
+            with refusal(), suppress(refusals.AlreadyExistsError):
+                obstore.put(self._store, name, content, mode="create")
+        except BackendError as error:
+            if self._where.is_bucket and error.code != UNSUPPORTED:
+                raise
+            if self._read_small(name) is None:
+                self._write_small(name, content)
         self._sync(name)
 
-    def _write(self, name: str, pieces: Iterable[bytes]) -> None:
-        content = sealed(pieces, self._identity) if self._identity else pieces
+    def _write_small(self, name: str, content: bytes) -> None:
         with refusal():
-            obstore.put(
-                self._store,
-                name,
-                iter(content),
-                use_multipart=True,
-                chunk_size=_PART_BYTES,
-                max_concurrency=2,
-            )
+            obstore.put(self._store, name, content)
         self._sync(name)
 
     def _sync(self, name: str) -> None:
@@ -189,54 +280,6 @@ class SnapshotPlace:
         with refusals_told(path), path.open("rb") as file:
             os.fsync(file.fileno())
             sync_folder(path.parent)
-
-
-def _bucket(where: PlaceAddress, secrets: Secrets) -> S3Store:
-    """With this key and no other: by itself the client takes variables of the
-    environment, and asks the cloud for a key."""
-    key: Any = {
-        "access_key_id": secrets.access_key,
-        "secret_access_key": secrets.secret_key,
-        "token": None,
-        "expires_at": None,
-    }
-    options: Any = {
-        "allow_http": where.server.startswith("http://"),
-        "connect_timeout": timedelta(seconds=5),
-        "read_timeout": _SILENCE,
-        "timeout": timedelta(days=1),
-    }
-    if where.ca:
-        options["root_certificate"] = where.ca
-    with refusal():
-        return S3Store(
-            where.bucket,
-            prefix=where.prefix or None,
-            config={
-                "endpoint": where.server,
-                "region": where.home_region,
-                "virtual_hosted_style_request": where.virtual_host,
-                "checksum_algorithm": "SHA256",
-                "skip_signature": False,
-                "disable_bulk_delete": True,  # not every server knows it
-            },
-            client_options=options,
-            retry_config={"max_retries": 2, "retry_timeout": timedelta(seconds=60)},
-            credential_provider=lambda: key,
-        )
-
-
-def _folder(where: PlaceAddress) -> LocalStore:
-    if not Path(where.address).is_dir():
-        raise BackendError(
-            say("{path} is not a folder on the panel's machine.", path=where.address),
-            code="folder_missing",
-            advice=say("Create it, or mount its disk."),
-        )
-    with refusals_told(Path(where.address)), TemporaryFile(dir=where.address):
-        pass  # the client tries for ever where no file can be made
-    with refusal():
-        return LocalStore(where.address)
 
 
 def _is_sealed(mark: bytes) -> bool:

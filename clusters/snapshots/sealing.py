@@ -35,6 +35,16 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
     try:
         return str(pyrage.passphrase.decrypt(locked, passphrase).decode().strip())
     except pyrage.DecryptError as error:
+        # age refuses a key that would take this machine more than about 16 s.
+        if "work parameter" in str(error):
+            raise BackendError(
+                say("This machine is too slow or too busy to unlock the copies' key."),
+                code="key_too_costly",
+                advice=say(
+                    "The panel tries again. If it keeps failing, decrypt "
+                    "etcdpanel-key.age with age, and encrypt it again with age -p."
+                ),
+            ) from error
         raise BackendError(
             say("The passphrase does not open the copies there."),
             code="passphrase_wrong",

@@ -16,7 +16,9 @@ from django.views.decorators.http import (
 from clusters import actions, queries
 from clusters.actions.asking import authorise
 from clusters.core.errors import NotFoundError
+from clusters.queries.snapshot_places import deletion_warnings
 from clusters.queries.snapshots import failed_test
+from clusters.queries.texts import translate
 from clusters.web.answers import asker, is_part, page
 from clusters.web.parameters import words
 
@@ -80,14 +82,16 @@ def pin(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Show what will be gone, and let it be confirmed."""
     if request.method == "POST":
-        row = actions.delete_snapshot(asker(request), snapshot_id)
+        accept = request.POST.getlist("accept")
+        row = actions.delete_snapshot(asker(request), snapshot_id, accept=accept)
         said = _("A snapshot of {name} is deleted.")
         messages.success(request, said.replace("{name}", row.cluster_name))
         return redirect("snapshots")
     authorise(asker(request))
     found = queries.snapshot_row(snapshot_id)
     rows, _more = queries.snapshot_list(cluster_uuid=found.cluster_uuid, limit=2)
-    context = {"snapshot": found, "is_last": len(rows) == 1}
+    warnings = {w.code: translate(w.text) for w in deletion_warnings(snapshot_id)}
+    context = {"snapshot": found, "warnings": warnings, "is_last": len(rows) == 1}
     return render(request, "snapshots/delete.html", context)
 
 

@@ -154,7 +154,10 @@ def test_where_only_the_room_is_small_the_copy_elsewhere_stays(
 ):
     add()
     first = take()
-    Snapshot.objects.update(taken_at=timezone.now() - timedelta(hours=2))
+    scheduled = first.manifest | {"reason": "scheduled"}
+    Snapshot.objects.update(
+        taken_at=timezone.now() - timedelta(hours=2), manifest=scheduled
+    )
     second = take()
     look()
     settings.PANEL_SNAPSHOTS_GB = 0

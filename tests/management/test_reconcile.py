@@ -45,7 +45,8 @@ def test_forever_goes_on_until_it_is_told_to_end(manage, monkeypatch, ended_by):
     monkeypatch.setattr(reconcile, "PAUSE_SECONDS", 0.05)
     found = [1, 0, 2]
 
-    def once(is_asked_to_end):
+    def once(is_asked_to_end, background_copies):
+        assert background_copies
         assert not is_asked_to_end()
         if found:
             return found.pop(0)

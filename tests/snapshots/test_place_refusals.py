@@ -8,7 +8,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.snapshots import places
+from clusters.snapshots import place_stores, places
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at
 
@@ -52,6 +52,9 @@ def speaking(answer):
     [
         (403, ERROR % b"AccessDenied", "place_refused", "AccessDenied"),
         (503, ERROR % b"SlowDown", "place_failed", "503 SlowDown"),
+        (404, ERROR % b"NoSuchBucket", "bucket_missing", "no such bucket"),
+        (301, ERROR % b"PermanentRedirect", "region_wrong", "another region"),
+        (400, ERROR % b"AuthorizationHeaderMalformed", "region_wrong", "region"),
         (507, b"", "place_full", "no space"),
         (500, b"<html>proxy</html>", "place_failed", "500"),
     ],
@@ -65,8 +68,9 @@ def test_an_error_is_told_in_a_sentence(status, body, code, words):
     assert refused.value.code == code
 
 
-def test_an_upload_that_ends_in_an_error_with_status_200_is_none():
+def test_an_upload_that_ends_in_an_error_with_status_200_is_none(monkeypatch):
     """As S3 does it when the last step fails after it began to answer."""
+    monkeypatch.setattr(place_stores, "UPLOAD_RETRIES", 0)
 
     def answer(method, path):
         if method == "POST" and "uploads" in path:
@@ -83,7 +87,7 @@ def test_an_upload_that_ends_in_an_error_with_status_200_is_none():
 
 
 def test_a_server_that_falls_silent_is_given_up(monkeypatch):
-    monkeypatch.setattr(places, "_SILENCE", timedelta(seconds=0.2))
+    monkeypatch.setattr(place_stores, "READ_TIMEOUT", timedelta(seconds=0.2))
     over = threading.Event()
 
     def answer(*_):
@@ -95,3 +99,15 @@ def test_a_server_that_falls_silent_is_given_up(monkeypatch):
         with pytest.raises(Unavailable):
             place.begin("", is_known=False)
         over.set()
+
+
+def test_nothing_is_written_to_a_server_that_cannot_list():
+    methods = set()
+
+    def answer(method, path):
+        methods.add(method)
+        return (200 if "list-type" in path else 404), b""
+
+    with speaking(answer) as url, pytest.raises(BackendError) as refused:
+        places.SnapshotPlace(bucket_at(url, "a"), KEY).begin("", is_known=False)
+    assert (refused.value.code, methods) == ("endpoint_wrong", {"GET"})

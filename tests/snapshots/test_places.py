@@ -1,19 +1,28 @@
 """Copies in folders and in the buckets of a real S3 server, open and encrypted."""
 
+import errno
 import json
 import os
+import re
 import shutil
 import subprocess
+import threading
 import time
 from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
 
+import obstore
 import pytest
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.places import PlaceAddress, Secrets
+from clusters.snapshots import place_stores
 from clusters.snapshots.places import SnapshotPlace
+from clusters.snapshots.sealing import new_identity
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at, s3_server
+from tests.s3_proxy import s3_proxy
 
 PASSPHRASE = "correct horse battery"
 TAKEN = manifest(size=15)
@@ -139,6 +148,7 @@ def test_a_key_that_ended_is_told(server, wrong):
 def test_variables_of_the_environment_do_not_count(server, monkeypatch):
     """They belong to other programs, and would send copies elsewhere."""
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
+    monkeypatch.setenv("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:1")
     monkeypatch.setenv("AWS_SESSION_TOKEN", "another")
     monkeypatch.setenv("AWS_SKIP_SIGNATURE", "true")
     opened((bucket_at(server, "environment"), KEY)).save(TAKEN, PIECES)
@@ -153,3 +163,91 @@ def test_a_server_that_is_not_there():
 def test_a_server_with_a_certificate_of_somebody_else(server):
     where = bucket_at(server.replace("http:", "https:"), "any"), KEY
     assert refusal(where) == "place_silent"
+
+
+def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
+    monkeypatch.setattr(place_stores, "READ_TIMEOUT", timedelta(seconds=3))
+    sizes = []
+
+    def slow_line(request):
+        if "partNumber" in request.path:
+            sizes.append(int(request.headers["Content-Length"]))
+            threading.Event().wait(3.5)
+
+    with s3_proxy(server, slow_line) as url:
+        place = opened((bucket_at(url, "slow"), KEY))
+        place.save(TAKEN, [b"x" * (1 << 20)] * 6)
+        assert place.keys() == {TAKEN.key}
+    assert sorted(sizes) == [1 << 20, 5 << 20]
+
+
+@pytest.mark.parametrize("status", [400, 501])
+def test_a_server_without_conditional_writes(server, status):
+    def refuse(request):
+        return (status, "NotImplemented") if request.headers["If-None-Match"] else None
+
+    with s3_proxy(server, refuse) as url:
+        where = bucket_at(url, f"unconditional-{status}"), KEY
+        opened(where).save(TAKEN, PIECES)
+        assert opened(where, is_known=True).keys() == {TAKEN.key}
+
+
+def test_a_disk_without_hard_links_keeps_its_key(tmp_path, monkeypatch):
+    put = obstore.put
+
+    def without_links(*given, **named):
+        if named.get("mode") == "create":
+            raise OSError(errno.EPERM, "Operation not permitted")
+        return put(*given, **named)
+
+    monkeypatch.setattr(obstore, "put", without_links)
+    where = PlaceAddress(address=str(tmp_path)), Secrets()
+    opened(where, PASSPHRASE).save(TAKEN, PIECES)
+    (tmp_path / "etcdpanel.json").unlink()
+    assert opened(where, PASSPHRASE).manifest(TAKEN.key) == TAKEN
+
+
+def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
+    closed, iterdir = {tmp_path / "lost+found"}, Path.iterdir
+
+    def as_a_user(path):  # permissions do not stop root, who runs CI
+        if path in closed:
+            raise PermissionError(errno.EACCES, "Permission denied")
+        return iterdir(path)
+
+    (tmp_path / "lost+found").mkdir()
+    monkeypatch.setattr(Path, "iterdir", as_a_user)
+    taken = replace(TAKEN, cluster_uuid="5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
+    place = opened((PlaceAddress(address=str(tmp_path)), Secrets()))
+    place.save(taken, PIECES)
+    assert place.keys() == {taken.key}
+    closed.add(tmp_path / taken.cluster_uuid)
+    with pytest.raises(BackendError, match="Permission denied"):
+        place.keys()
+
+
+def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
+    place = opened((PlaceAddress(address=str(tmp_path)), Secrets()))
+    files = [tmp_path / f"{TAKEN.key}.db#1", tmp_path / "photos/library.db"]
+    for file in files:
+        file.parent.mkdir()
+        file.write_bytes(b"old")
+        os.utime(file, (0, 0))
+    place.tidy()
+    assert [file.exists() for file in files] == [False, True]
+
+
+def test_an_encrypted_place_that_was_emptied_does_not_go_on_unencrypted(tmp_path):
+    address = PlaceAddress(address=str(tmp_path))
+    known = address, Secrets(identity=new_identity())
+    assert refusal(known) == "place_empty"
+    opened((address, Secrets()))
+    assert refusal(known) == "place_open"
+
+
+def test_a_key_from_a_much_faster_machine_is_not_called_a_wrong_passphrase(tmp_path):
+    where = PlaceAddress(address=str(tmp_path)), Secrets()
+    opened(where, PASSPHRASE)
+    key = tmp_path / "etcdpanel-key.age"
+    key.write_bytes(re.sub(rb"(scrypt \S+) \d+", rb"\1 40", key.read_bytes()))
+    assert refusal(where, PASSPHRASE) == "key_too_costly"

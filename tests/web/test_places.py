@@ -1,5 +1,10 @@
 """Places for copies on pages: the list, the form, the key and the end."""
 
+from contextlib import suppress
+
+import pytest
+from django.core.management import call_command
+
 from clusters.core.text import say
 from clusters.models import Place, PlaceCopy
 from tests import builders
@@ -59,6 +64,9 @@ def test_a_cluster_whose_machine_has_its_snapshots_too_is_warned(
     type(docker).objects.update(address="")
     visitor.post("/places/new/", **FOLDER)
     assert warning not in visitor.get("/clusters/a/").text
+    Place.objects.update(on_panel_disk=True)
+    assert warning in visitor.get("/clusters/a/").text
+    assert "on the panel's own disk" in visitor.get("/places/").text
 
 
 def test_one_is_removed_by_its_name(visitor, db):
@@ -83,3 +91,58 @@ def test_a_snapshot_that_is_elsewhere_is_copied_before_a_download(
     assert "Download" not in text
     visitor.post(f"/snapshots/{row.pk}/fetch/")
     assert "is being copied here" in visitor.get("/snapshots/").text
+
+
+@pytest.mark.guarantee
+def test_a_form_error_never_turns_encryption_off(visitor, db):
+    chosen = 'id="encrypt-yes" checked'
+    assert chosen in visitor.get("/places/new/").html
+    form = {**FOLDER, "encrypt": "yes"}
+    twice = dict.fromkeys(("passphrase", "passphrase_again"), "canary horse")
+    for sent, field in (
+        ({**twice, "name": "Off Site"}, "name"),
+        ({}, "passphrase"),  # what the browser sends after that error
+        ({**twice, "passphrase_again": "canary house"}, "passphrase_again"),
+    ):
+        page = visitor.post("/places/new/", **(form | sent))
+        assert page.root.id(f"notes-{field}").text
+        assert (page.status, Place.objects.count()) == (422, 0)
+        assert chosen in page.html
+        assert "canary" not in page.html
+    visitor.post("/places/new/", **form, **twice)
+    assert Place.objects.get().secrets.passphrase == "canary horse"
+    assert "not encrypted" not in visitor.get("/places/").text
+
+
+def test_a_place_without_encryption_says_so(visitor, db):
+    visitor.post("/places/new/", **FOLDER, encrypt="no", passphrase="typed before")
+    assert Place.objects.get().secrets.passphrase == ""
+    assert "not encrypted" in visitor.get("/places/").text
+
+
+def test_a_bucket_is_added_by_its_url(visitor, db):
+    form = {**BUCKET, **KEY, "address": "http://127.0.0.1:1/backups/etcd"}
+    visitor.post("/places/new/", **form)
+    where = Place.objects.get().address
+    assert (where.address, where.server) == ("s3://backups/etcd", "http://127.0.0.1:1")
+
+
+@pytest.mark.parametrize("interface", ["page", "rest", "command"])
+def test_deleting_another_panels_copy_needs_acceptance(
+    visitor, admin_client, settings, tmp_path, interface
+):
+    settings.PANEL_HOME = tmp_path
+    visitor.post("/places/new/", **FOLDER)
+    row = keep(tmp_path)
+    PlaceCopy.objects.create(place=Place.objects.get(), snapshot=row, is_foreign=True)
+    assert "Another panel copied" in visitor.get(f"/snapshots/{row.pk}/delete/").text
+    for code in ("", "foreign_copy"):
+        if interface == "page":
+            visitor.post(f"/snapshots/{row.pk}/delete/", accept=code)
+        elif interface == "rest":
+            admin_client.delete(f"/api/v1/snapshots/{row.pk}/?accept={code}")
+        else:
+            with suppress(SystemExit):
+                call_command("delete_snapshot", str(row.pk), f"--accept={code}")
+        row.refresh_from_db()
+        assert bool(row.deleted_at) == bool(code)

@@ -33,6 +33,17 @@ class KeyBody(StrictSerializer):
     )
 
 
+class SnapshotDeleteQuery(StrictSerializer):
+    """Warnings about the snapshot's copies that are accepted."""
+
+    accept = serializers.CharField(
+        default="",
+        allow_blank=True,
+        max_length=300,
+        help_text="`foreign_copy`, to delete a copy that another panel made.",
+    )
+
+
 class PlaceDeleteQuery(StrictSerializer):
     """The word that makes sure."""
 

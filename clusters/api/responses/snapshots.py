@@ -63,6 +63,9 @@ class PlaceAnswer(Answer):
     region = CharField()
     is_bucket = BooleanField()
     is_encrypted = BooleanField(help_text="Only its passphrase opens the copies.")
+    on_panel_disk = BooleanField(
+        help_text="A folder on the same file system as the panel's own snapshots."
+    )
     usable = BooleanField(allow_null=True, help_text="Null until it was opened.")
     code = CharField()
     reason = CharField(help_text="Why it cannot be used.")

@@ -15,6 +15,7 @@ from clusters import actions, queries
 from clusters.actions.snapshots import SnapshotFile
 from clusters.api.base import ApiView, asked, page
 from clusters.api.requests.base import NoQuery
+from clusters.api.requests.places import SnapshotDeleteQuery
 from clusters.api.requests.snapshots import (
     RecoverBody,
     RestoreBody,
@@ -149,11 +150,12 @@ class Snapshot(ApiView):
     @extend_schema(
         operation_id="delete_snapshot",
         summary="Delete a snapshot",
+        parameters=[SnapshotDeleteQuery],
         responses={204: OpenApiResponse(description="Its files go in a moment.")},
     )
     def delete(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        actions.delete_snapshot(self.asker(), snapshot_id)
+        accept = asked(request, SnapshotDeleteQuery)["accept"].split(",")
+        actions.delete_snapshot(self.asker(), snapshot_id, accept=accept)
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 

@@ -13,7 +13,7 @@ from clusters.core.place_fields import PLACE_FIELDS
 from clusters.core.places import request_of
 from clusters.management.asking import Exit, PanelCommand
 from clusters.management.files import text_of
-from clusters.management.places import await_look, place_table
+from clusters.management.places import await_look, disk_warnings, place_table
 from clusters.management.requests import add_argument, answers_from
 from clusters.models.operation import Via
 from clusters.queries.texts import translate
@@ -57,6 +57,8 @@ class Command(PanelCommand):
             self.print_json(asdict(place))
         else:
             self.say_table(place_table([place]))
+            for line in disk_warnings([place]):
+                self.say(line)
             if place.usable is None:
                 self.say(_("No worker has opened it yet. Is the panel running?"))
         if place.reason and not given.json:

@@ -21,11 +21,18 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("snapshot", help=_("its ID, or the first characters of it"))
+        parser.add_argument(
+            "--accept",
+            action="append",
+            default=[],
+            metavar="CODE",
+            help=_("accept a warning by its code (repeatable)"),
+        )
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot, by_cluster=False)
-        row = actions.delete_snapshot(asker, found)
+        row = actions.delete_snapshot(asker, found, accept=given.accept)
         if given.json:
             self.print_json({"id": str(row.pk), "file": row.key})
         else:

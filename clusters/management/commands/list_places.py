@@ -8,7 +8,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.management.asking import Exit, PanelCommand
-from clusters.management.places import place_table
+from clusters.management.places import disk_warnings, place_table
 
 
 class Command(PanelCommand):
@@ -26,6 +26,8 @@ class Command(PanelCommand):
             self.say(_("No places: snapshots are only on the panel's disk."))
             return Exit.DONE
         self.say_table(place_table(places))
+        for line in disk_warnings(places):
+            self.say(line)
         for place in places:
             if place.reason:
                 self.say(f"{place.name}: {place.reason} {place.cure}".rstrip())

@@ -46,7 +46,9 @@ class Command(PanelCommand):
     def _once(
         self, given: Namespace, is_asked_to_end: Callable[[], bool], *, quiet: bool
     ) -> int:
-        advanced = actions.reconcile_once(is_asked_to_end)
+        advanced = actions.reconcile_once(
+            is_asked_to_end, background_copies=given.forever
+        )
         if given.json and (advanced or not quiet):
             self.print_json({"operations": advanced}, indent=None)
         elif advanced or not quiet:

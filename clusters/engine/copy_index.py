@@ -1,0 +1,84 @@
+"""Keep the index of a place's copies current: which exist, whose they are, their pins.
+
+Several panels may share a place. Each copy's manifest names the panel that wrote it.
+"""
+
+from datetime import timedelta
+
+from django.db import transaction
+from django.db.models import F, QuerySet
+
+from clusters.engine.pacing import Pace
+from clusters.models import Cluster, Installation, Place, PlaceCopy, Snapshot
+from clusters.snapshots.places import SnapshotPlace, StoredManifest
+
+_CLOCK_SKEW = timedelta(minutes=15)
+
+
+def unwritten_pins(place: Place) -> QuerySet[PlaceCopy]:
+    """Copies whose snapshot was pinned or unpinned after their manifest was written."""
+    kept = place.copies.filter(snapshot__deleted_at=None, pinned__isnull=False)
+    return kept.exclude(pinned=F("snapshot__pinned"))
+
+
+class CopyIndex:
+    """The PlaceCopy rows of one place."""
+
+    def __init__(self, place: Place, files: SnapshotPlace, pace: Pace) -> None:
+        self._place = place
+        self._files = files
+        self._pace = pace
+
+    def refresh(self) -> None:
+        """List the place, and read the manifests that are new or have changed."""
+        there = self._files.manifest_times()
+        known = dict(self._place.copies.values_list("snapshot__key", "pinned"))
+        for key in known.keys() - there.keys():
+            self._place.copies.filter(snapshot__key=key).delete()
+        listed = self._place.listed_at
+        for key in sorted(there, key=lambda key: key.rpartition("/")[2], reverse=True):
+            self._pace.check()
+            has_changed = listed is None or there[key] > listed - _CLOCK_SKEW
+            if has_changed or known.get(key) is None:
+                self.read(key)
+
+    def read(self, key: str) -> None:
+        """Take over what one manifest says now. This can cancel a pending deletion."""
+        stored = self._files.stored(key)
+        if stored is not None and stored.manifest.key == key:
+            self._record(key, stored)
+
+    def write_pins(self) -> None:
+        for copy in unwritten_pins(self._place).select_related("snapshot"):
+            self._pace.check()
+            self._files.pin(copy.snapshot.key, pinned=copy.snapshot.pinned)
+            PlaceCopy.objects.filter(pk=copy.pk).update(pinned=copy.snapshot.pinned)
+
+    @transaction.atomic
+    def _record(self, key: str, stored: StoredManifest) -> None:
+        new = Snapshot.of(key, stored.manifest)
+        new.is_here = False
+        Snapshot.objects.bulk_create([new], ignore_conflicts=True)
+        rows = Snapshot.objects.filter(key=key)
+        row = rows.select_for_update().get()
+        copy, _ = PlaceCopy.objects.get_or_create(place=self._place, snapshot=row)
+        if copy.pinned is None:
+            copy.is_foreign = _is_foreign(row, stored)
+        pinned = stored.manifest.pinned
+        is_changed_there = pinned not in {copy.pinned, row.pinned}
+        if is_changed_there and pinned:
+            rows.update(pinned=True, deleted_at=None, is_settled=False)
+        elif is_changed_there and copy.pinned and copy.is_foreign and not row.is_here:
+            rows.update(pinned=False, is_settled=False)  # its owner has unpinned it
+        if copy.is_foreign:  # nobody has accepted the warning
+            rows.update(deleted_at=None)
+        copy.pinned = pinned
+        copy.save(update_fields=["pinned", "is_foreign"])
+
+
+def _is_foreign(row: Snapshot, stored: StoredManifest) -> bool:
+    """Older manifests name no panel: they are ours if the file or the cluster is."""
+    if stored.panel:
+        return stored.panel != Installation.mark()
+    clusters = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
+    return not (row.is_here or row.deleted_at or row.cluster_uuid in clusters)

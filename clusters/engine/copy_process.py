@@ -1,0 +1,62 @@
+"""Run the visit to a place in a process of its own.
+
+A copy may take hours. In Celery's pool it would hit the time limits and occupy a
+process that operations and health checks need. The new process takes over a lease that
+was reserved for it, and ends with the worker.
+"""
+
+import os
+import subprocess
+import sys
+import threading
+import uuid
+from contextlib import suppress
+from pathlib import Path
+
+import django
+import psutil
+
+_ROOT = Path(__file__).resolve().parents[2]
+_POLL_SECONDS = 1.0
+# Time to abort an upload; a request that hangs is not waited for.
+_STOP_SECONDS = 10.0
+
+
+def start(place_id: int, supervisor: int) -> None:
+    """Begin a visit unless one is running. It ends with the process `supervisor`."""
+    from clusters.engine import places  # not before Django is set up, see `main`
+
+    reservation = f"starting-{uuid.uuid4()}"
+    if places.acquire(place_id, reservation) is None:
+        return
+    arguments = (str(place_id), reservation, str(supervisor))
+    process = subprocess.Popen(  # noqa: S603 (this module)
+        [sys.executable, "-m", __name__, *arguments],
+        cwd=_ROOT,
+        stdin=subprocess.DEVNULL,
+    )
+    threading.Thread(target=process.wait, name="reap", daemon=True).start()
+
+
+def main(place_id: str, reservation: str, supervisor: str) -> None:
+    stop = threading.Event()
+    threading.Thread(target=_follow, args=(int(supervisor), stop), daemon=True).start()
+    django.setup()
+    from clusters.engine import places, wiring
+
+    places.visit(int(place_id), wiring.shelf(), stop.is_set, reservation)
+
+
+def _follow(pid: int, stop: threading.Event) -> None:
+    pause = threading.Event()
+    with suppress(psutil.NoSuchProcess):
+        supervisor = psutil.Process(pid)
+        while supervisor.is_running() and supervisor.status() != psutil.STATUS_ZOMBIE:
+            pause.wait(_POLL_SECONDS)
+    stop.set()
+    pause.wait(_STOP_SECONDS)
+    os._exit(1)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

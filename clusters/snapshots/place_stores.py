@@ -1,0 +1,130 @@
+"""Open a bucket or a folder as an object store, and list a folder's copies."""
+
+import os
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from tempfile import TemporaryFile
+from typing import Any
+
+from obstore.store import LocalStore, S3Store
+
+from clusters.core.errors import BackendError
+from clusters.core.places import PlaceAddress, Secrets
+from clusters.core.text import say
+from clusters.disk import refusals_told
+from clusters.snapshots.place_refusals import refusal
+
+# The client's read timeout runs from the start of a request to the head of the
+# response, and then between chunks. Sending does not reset it, so for an upload it
+# limits the time for a whole part.
+READ_TIMEOUT = timedelta(seconds=30)
+UPLOAD_TIMEOUT = timedelta(minutes=15)
+# A short outage should cost one part, not the whole upload.
+UPLOAD_RETRIES = 10
+_RETRIES = 2
+
+
+def bucket_store(
+    where: PlaceAddress, secrets: Secrets, *, checksums: bool, for_uploads: bool
+) -> S3Store:
+    """A client that uses this key and never asks an instance metadata service."""
+    key: Any = {
+        "access_key_id": secrets.access_key,
+        "secret_access_key": secrets.secret_key,
+        "token": None,
+        "expires_at": None,
+    }
+    options: Any = {
+        "allow_http": where.server.startswith("http://"),
+        "connect_timeout": timedelta(seconds=30 if for_uploads else 5),
+        "read_timeout": UPLOAD_TIMEOUT if for_uploads else READ_TIMEOUT,
+        "timeout": timedelta(days=1),
+    }
+    if where.ca:
+        options["root_certificate"] = where.ca
+    config: Any = {
+        "endpoint": where.server,
+        "region": where.home_region,
+        "virtual_hosted_style_request": where.virtual_host,
+        "disable_bulk_delete": True,  # not every server has it
+    }
+    if checksums:  # buckets with Object Lock require them
+        config["checksum_algorithm"] = "SHA256"
+    retries: Any = {"max_retries": _RETRIES, "retry_timeout": timedelta(minutes=1)}
+    if for_uploads:
+        retries = {
+            "max_retries": UPLOAD_RETRIES,
+            "retry_timeout": timedelta(minutes=5),  # a retry reuses the signature
+            "backoff": {"init_backoff": timedelta(seconds=1)},
+        }
+    with refusal(), _without_aws_variables():
+        return S3Store(
+            where.bucket,
+            prefix=where.prefix or None,
+            config=config,
+            client_options=options,
+            retry_config=retries,
+            credential_provider=lambda: key,
+        )
+
+
+@contextmanager
+def _without_aws_variables() -> Iterator[None]:
+    """A new client reads AWS_*, and some of those outrank its arguments."""
+    hidden = {n: os.environ.pop(n) for n in list(os.environ) if n.startswith("AWS_")}
+    try:
+        yield
+    finally:
+        os.environ.update(hidden)
+
+
+def folder_store(where: PlaceAddress) -> LocalStore:
+    if not Path(where.address).is_dir():
+        raise BackendError(
+            say("{path} is not a folder on the panel's machine.", path=where.address),
+            code="folder_missing",
+            advice=say("Create it, or mount its disk."),
+        )
+    with refusals_told(Path(where.address)), TemporaryFile(dir=where.address):
+        pass  # the client retries forever where no file can be created
+    with refusal():
+        return LocalStore(where.address)
+
+
+def folder_files(root: Path) -> dict[str, datetime]:
+    """FOLDER/NAME and modification time of the files one level below `root`.
+
+    The client's own listing walks the whole disk, stops at lost+found, and hides
+    unfinished files.
+    """
+    found: dict[str, datetime] = {}
+    with refusals_told(root):
+        folders = list(root.iterdir())
+    for folder in folders:
+        try:
+            with refusals_told(folder):
+                found.update(_files_in(folder))
+        except BackendError:
+            if _is_uuid(folder.name):  # a cluster's copies must not count as gone
+                raise
+    return found
+
+
+def _files_in(folder: Path) -> Iterator[tuple[str, datetime]]:
+    if not folder.is_dir():
+        return
+    for file in folder.iterdir():
+        with suppress(FileNotFoundError):  # deleted meanwhile
+            modified = datetime.fromtimestamp(file.stat().st_mtime, UTC)
+            yield f"{folder.name}/{file.name}", modified
+
+
+def _is_uuid(name: str) -> bool:
+    try:
+        uuid.UUID(name)
+    except ValueError:
+        return False
+    return True

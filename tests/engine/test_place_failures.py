@@ -1,0 +1,194 @@
+"""Places that fail in part, lack features, or are shared with another panel."""
+
+import shutil
+
+import pytest
+from django.utils import timezone
+
+from clusters import actions, queries
+from clusters.core.errors import BackendError, SpecError
+from clusters.core.places import PlaceAddress, PlaceRequest, Secrets
+from clusters.core.text import say
+from clusters.engine import places, wiring
+from clusters.engine.copying import Copier
+from clusters.engine.pacing import Interrupted
+from clusters.models import Place, PlaceCopy, Snapshot
+from clusters.snapshots.places import SnapshotPlace
+from tests.engine.conftest import ASKER
+from tests.engine.test_places import look
+from tests.kept import keep
+from tests.manifests import manifest
+from tests.s3 import KEY, bucket_at, s3_server
+from tests.s3_proxy import s3_proxy
+
+
+@pytest.fixture
+def home(db, settings, tmp_path):
+    settings.PANEL_HOME = tmp_path / "home"
+    return settings.PANEL_HOME
+
+
+@pytest.fixture
+def nas(home, tmp_path):
+    """A folder that is a place of this panel, as another panel would open it."""
+    (tmp_path / "nas").mkdir()
+    where = PlaceAddress(address=str(tmp_path / "nas"))
+    actions.add_place(ASKER, PlaceRequest(name="nas", where=where, secrets=Secrets()))
+    look()
+    return SnapshotPlace(where, Secrets())
+
+
+def look_again():
+    Place.objects.update(next_try_at=None, listed_at=None)
+    look()
+
+
+def refuse(*_given):
+    raise BackendError(say("There is no space left."), code="place_full")
+
+
+def test_a_folder_on_the_panels_disk_is_recognised(nas):
+    assert queries.place_row("nas").on_panel_disk
+
+
+def test_an_unexpected_error_is_shown_and_the_pause_grows(nas, home, monkeypatch):
+    usable_meanwhile, pauses = [], []
+
+    def save(*_given):
+        usable_meanwhile.append(queries.place_row("nas").usable)
+        raise RuntimeError("surprise")
+
+    monkeypatch.setattr(SnapshotPlace, "save", save)
+    keep(home)
+    for _ in range(3):
+        look_again()
+        place = Place.objects.get()
+        pauses.append((place.next_try_at - place.looked_at).seconds // 30)
+    assert (pauses, usable_meanwhile) == ([1, 2, 4], [True, False, False])
+    assert "surprise" in queries.place_row("nas").reason
+
+
+def test_an_interrupted_copy_is_no_failure(nas, home, monkeypatch):
+    def read(*_given):
+        yield b"begun"
+        raise Interrupted
+
+    monkeypatch.setattr(Copier, "_read", read)
+    keep(home)
+    places.visit(Place.objects.get().pk, wiring.shelf(), lambda: False)
+    assert (queries.place_row("nas").code, nas.keys()) == ("", set())
+
+
+def test_one_snapshot_that_fails_holds_up_no_other(nas, home, monkeypatch):
+    older = keep(home, taken_at="2026-01-01T00:00:00Z")
+    bad, read = keep(home, taken_at="2026-01-02T00:00:00Z"), Copier._read
+    monkeypatch.setattr(
+        Copier, "_read", lambda me, key: refuse() if key == bad.key else read(me, key)
+    )
+    look()
+    assert (queries.place_row("nas").code, nas.keys()) == ("place_full", {older.key})
+
+
+def test_a_place_that_refuses_deletions_still_gets_copies(nas, home, monkeypatch):
+    old = keep(home, revision=1)
+    look()
+    monkeypatch.setattr(SnapshotPlace, "remove", refuse)
+    actions.delete_snapshot(ASKER, old.pk)
+    new = keep(home, revision=2)
+    look()
+    assert (queries.place_row("nas").usable, nas.keys()) == (False, {old.key, new.key})
+
+
+def test_a_download_does_not_wait_for_the_pause_of_a_full_place(nas, home):
+    row = keep(home)
+    look()
+    shutil.rmtree(wiring.shelf().folder.data(row.key).parent)
+    look()
+    now = timezone.now()
+    Place.objects.update(
+        code="place_full",
+        failures=9,
+        looked_at=now - places.LEASE,
+        next_try_at=now + 60 * places.LEASE,
+    )
+    actions.fetch_snapshot(ASKER, row.pk)
+    look()
+    assert Snapshot.objects.get().is_here
+
+
+def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
+    def no_checksums(request):
+        is_refused = (
+            "partNumber" in request.path and request.headers["x-amz-checksum-sha256"]
+        )
+        return (400, "NotImplemented") if is_refused else None
+
+    keep(home, revision=1)
+    keep(home, revision=2)
+    with s3_server(tmp_path) as server, s3_proxy(server, no_checksums) as url:
+        where = bucket_at(url, "etcd")
+        actions.add_place(ASKER, PlaceRequest(name="s3", where=where, secrets=KEY))
+        look()
+    place = Place.objects.get()
+    assert (place.code, place.rejects_checksums) == ("", True)
+    assert PlaceCopy.objects.exclude(compared_at=None).count() == 2
+
+
+@pytest.mark.guarantee
+class TestSharedWithAnotherPanel:
+    def test_pins_are_written_there(self, nas, home):
+        row = keep(home)
+        look()
+        for pinned in (True, False):
+            actions.pin_snapshot(ASKER, row.pk, pinned=pinned)
+            look_again()
+            assert nas.manifest(row.key).pinned == pinned
+
+    def test_the_other_panels_pins_are_shown(self, nas):
+        nas.save(manifest(), [b"data"], "other")
+        look_again()
+        for pinned in (True, False):
+            nas.pin(manifest().key, pinned=pinned)
+            look_again()
+            assert Snapshot.objects.get().pinned == pinned
+
+    def test_the_other_panel_cannot_unpin_this_ones_snapshot(self, nas, home):
+        row = keep(home, pinned=True)
+        look()
+        nas.pin(row.key, pinned=False)
+        look_again()
+        assert Snapshot.objects.get().pinned
+        assert nas.manifest(row.key).pinned
+
+    def test_a_pin_that_this_panel_has_not_seen_cancels_a_deletion(self, nas, home):
+        row = keep(home)
+        look()
+        nas.pin(row.key, pinned=True)
+        actions.delete_snapshot(ASKER, row.pk)
+        look()
+        assert nas.keys() == {row.key}
+        assert queries.snapshot_row(row.pk).pinned
+
+    @pytest.mark.parametrize("writer", ["other", ""])
+    def test_its_copy_is_deleted_only_after_a_warning(self, nas, writer):
+        nas.save(manifest(), [b"data"], writer)
+        look_again()
+        row = Snapshot.objects.get()
+        with pytest.raises(SpecError) as refused:
+            actions.delete_snapshot(ASKER, row.pk)
+        assert [p.code for p in refused.value.problems] == ["foreign_copy"]
+        Snapshot.objects.update(deleted_at=timezone.now())  # as a background job might
+        look()
+        assert nas.keys() == {row.key}
+
+        actions.delete_snapshot(ASKER, row.pk, accept=["foreign_copy"])
+        look()
+        assert nas.keys() == set()
+
+    def test_a_copy_that_it_deleted_is_made_again_at_the_next_visit(self, nas, home):
+        first = keep(home, revision=1)
+        look()
+        nas.remove(first.key)
+        second = keep(home, revision=2)
+        look()
+        assert nas.keys() == {first.key, second.key}

@@ -1,0 +1,58 @@
+"""Long copies occupy no worker process, start once, and end with the worker."""
+
+import hashlib
+import threading
+from contextlib import contextmanager
+
+import psutil
+
+from clusters.snapshots.folder import SnapshotFolder
+from tests.manifests import manifest
+from tests.s3 import BUCKET, KEY, s3_server
+from tests.s3_proxy import s3_proxy
+from tests.scenarios.conftest import driven_panel
+from tests.scenarios.panels import unique
+from tests.up.panels import alive, until
+
+PLACES = ("one", "two")  # as many as the worker has processes
+
+
+def test_operations_run_while_every_place_is_in_a_long_upload(tmp_path):
+    parts, released = [], threading.Event()
+
+    def hold(request):
+        if "partNumber" in request.path:
+            parts.append(request.path)
+            released.wait(600)
+
+    with (
+        s3_server(tmp_path) as server,
+        s3_proxy(server, hold) as url,
+        contextmanager(driven_panel)(tmp_path / "panel", {}) as driven,
+    ):
+        folder = SnapshotFolder(driven.panel.home.path / "snapshots")
+        folder.save(
+            manifest(), [b"keys", hashlib.sha256(b"keys").digest()], lambda: None
+        )
+        key = {"access_key": KEY.access_key, "secret_key": KEY.secret_key}
+        for place in PLACES:
+            body = {"name": place, "address": f"{url}/{BUCKET}/{place}", **key}
+            assert driven.ask("POST", "/places/", body)[0] == 201
+        until(lambda: len(parts) == len(PLACES), 120)
+
+        name = unique("meanwhile")
+        driven.succeeded(driven.create(name, "local"))
+        until(lambda: driven.get(f"/clusters/{name}/")["verdict"]["state"] == "healthy")
+        assert len(parts) == len(PLACES)
+
+        worker = psutil.Process(driven.panel.pids()["worker"])
+        copiers = [
+            child.pid
+            for child in worker.children(recursive=True)
+            if "clusters.engine.copy_process" in child.cmdline()
+        ]
+        assert len(copiers) == len(PLACES)
+        worker.kill()
+        until(lambda: not any(map(alive, copiers)), 60)
+        released.set()
+        until(lambda: all(driven.get(f"/places/{p}/")["copies"] for p in PLACES), 120)
