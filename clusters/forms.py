@@ -21,6 +21,11 @@ from clusters.queries.words import word
 _SEPARATORS = re.compile(r"[\s,;]+")
 _RANGE = re.compile(r"(\d{1,5})-(\d{1,5})")
 _MOST_PORTS = 64
+# Of the create forms only: REST and the command line keep etcd's defaults.
+PRESELECTED_OPTIONS = {
+    "auto_compaction_mode": "periodic",
+    "auto_compaction_retention": "1h",
+}
 
 
 class NameList(forms.CharField):

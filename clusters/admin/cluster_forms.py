@@ -14,6 +14,7 @@ from clusters import queries
 from clusters.admin.refusals import complain
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.core.options import OPTIONS
+from clusters.core.quantities import DAY, MINUTE
 from clusters.core.releases import LINES, known_version
 from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.core.request_fields import (
@@ -22,7 +23,12 @@ from clusters.core.request_fields import (
     RequestField,
     said,
 )
-from clusters.forms import option_fields, request_fields
+from clusters.forms import (
+    PRESELECTED_OPTIONS,
+    DurationField,
+    option_fields,
+    request_fields,
+)
 from clusters.models import Cluster
 from clusters.queries.texts import translate
 from clusters.queries.words import word
@@ -104,6 +110,8 @@ class RequestForm(forms.ModelForm):
         )
         self._add_discovery()
         self.fields.update(option_fields(OPTION))
+        for name, value in PRESELECTED_OPTIONS.items():
+            self.fields[f"{OPTION}{name}"].initial = value
         self._add_hosts()
 
     def _add_discovery(self) -> None:
@@ -202,6 +210,11 @@ class HandsOffForm(forms.ModelForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields["seen_generation"].initial = self.instance.generation
+        for name, unit in (("replace_after", MINUTE), ("free_space_days", DAY)):
+            field = self.fields[name]
+            self.fields[name] = DurationField(
+                unit=unit, required=False, label=field.label, help_text=field.help_text
+            )
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}

@@ -13,6 +13,8 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
 from clusters.admin.asking import Answered, asker
+from clusters.core.quantities import DAY
+from clusters.forms import DurationField
 from clusters.models import ApiToken
 
 _LONGEST = timedelta(days=365)
@@ -22,7 +24,8 @@ _BEGINNING = 10
 class TokenForm(forms.ModelForm):
     """Whose token, what it is called, and for how long it is good."""
 
-    days = forms.IntegerField(
+    days = DurationField(
+        unit=DAY,
         label=_("days"),
         initial=_LONGEST.days,
         min_value=1,

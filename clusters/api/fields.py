@@ -1,4 +1,4 @@
-"""Fields that take JSON as it is: nothing is coerced, nothing unknown ignored."""
+"""Fields that take JSON as it is: only units are parsed, nothing is ignored."""
 
 import difflib
 from collections.abc import Mapping
@@ -10,7 +10,10 @@ from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail
 
+from clusters.core.option_input import option_name, option_value
+from clusters.core.quantities import duration_error, parse_duration
 from clusters.core.request_fields import FieldKind, RequestField
+from clusters.queries.texts import translate
 
 LONGEST_NAME = 60
 MOST_UNKNOWN = 20
@@ -117,6 +120,39 @@ class OptionValue(serializers.Field[Any, Any, Any, Any]):
 
     def to_representation(self, value: Any) -> Any:
         return value
+
+
+class Options(serializers.DictField):
+    """etcd options, with names and values in any spelling of `core.option_input`."""
+
+    default_error_messages: ClassVar = {
+        "option_twice": _("{name} is given twice, with different values.")
+    }
+
+    def to_internal_value(self, data: Any) -> dict[str, Any]:
+        options: dict[str, Any] = {}
+        for key, given in super().to_internal_value(data).items():
+            name = option_name(key)
+            value = None if given is None else option_value(name, given)
+            if options.setdefault(name, value) != value:
+                self.fail("option_twice", name=name)
+        return options
+
+
+@extend_schema_field({"type": ["integer", "string"]})
+class Duration(Whole):
+    """A JSON integer that counts `unit`, or a string such as "2h"."""
+
+    def __init__(self, *, unit: int, **options: Any) -> None:
+        super().__init__(**options)
+        self.unit = unit
+
+    def to_internal_value(self, data: Any) -> int:
+        count = parse_duration(data, self.unit) if isinstance(data, str) else data
+        if type(count) is not int:
+            message = translate(duration_error(self.unit))
+            raise serializers.ValidationError(message, "invalid")
+        return count
 
 
 _FIELDS: Mapping[FieldKind, type[serializers.Field[Any, Any, Any, Any]]] = {

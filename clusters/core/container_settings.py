@@ -3,7 +3,6 @@
 Sizes are written as Docker and Compose take them, such as 512m or 2g.
 """
 
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
@@ -11,6 +10,7 @@ from typing import Any
 from clusters.core.errors import Problem
 from clusters.core.images import image_problems, image_version, split_reference
 from clusters.core.names import LABEL
+from clusters.core.quantities import parse_cpus, parse_size
 from clusters.core.request import ClusterRequest, HostOffer
 from clusters.core.sizes import in_unit, unit
 from clusters.core.spec import ClusterSpec, HostKind
@@ -29,9 +29,7 @@ LEAST_CPUS = 0.1
 MOST_LABELS = 50
 _LONGEST_KEY, _LONGEST_VALUE = 200, 2000
 
-_MEMORY = re.compile(r"([0-9]{1,15}(?:\.[0-9]{1,6})?) ?([kmgt]?)i?b?", re.IGNORECASE)
-_CPUS = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
-_UNITS = {"": 1, "k": 1024, "m": _MIB, "g": 1024**3, "t": 1024**4}
+_UNITS = {"": 1, "k": 1024, "m": _MIB, "g": 1024**3}
 # Of the panel, of the engine and of Compose, which would remove the members of a
 # project that it takes for its own.
 _TAKEN = (LABEL, "com.docker", "io.docker", "org.dockerproject")
@@ -39,8 +37,7 @@ _TAKEN = (LABEL, "com.docker", "io.docker", "org.dockerproject")
 
 def memory_bytes(written: str) -> int:
     """0 when it is no size."""
-    found = _MEMORY.fullmatch(written.strip())
-    return int(float(found[1]) * _UNITS[found[2].lower()]) if found else 0
+    return parse_size(written) or 0
 
 
 def tidy_memory(written: str) -> str:
@@ -52,8 +49,8 @@ def tidy_memory(written: str) -> str:
 
 
 def tidy_cpus(written: str) -> str:
-    written = written.strip()
-    return f"{float(written):g}" if _CPUS.fullmatch(written) else ""
+    count = parse_cpus(written)
+    return "" if count is None else f"{count:g}"
 
 
 def is_reserved(label: str) -> bool:
@@ -137,11 +134,10 @@ def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
 
 
 def _cpu_problems(written: str, hosts: Iterable[HostOffer]) -> Iterator[Problem]:
-    if not tidy_cpus(written):
+    if (count := parse_cpus(written)) is None:
         text = say("Write a number such as 0.5 or 2.")
         yield _problem("cpus", "cpus_invalid", text)
         return
-    count = float(written)
     if count < LEAST_CPUS:
         text = say(
             "With less than {least} CPUs, members miss heartbeats.", least=LEAST_CPUS

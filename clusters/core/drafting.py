@@ -24,6 +24,7 @@ from clusters.core.spec import (
 from clusters.core.text import say
 from clusters.core.ticketing import addressed, default_port_pair, draft_ticket
 from clusters.core.topology import free_block
+from clusters.core.version_choice import with_full_version
 
 ANYTHING = ClusterRequest(name="")
 
@@ -45,6 +46,7 @@ def define(
 ) -> ClusterSpec:
     """The definition for a request that has passed `request_problems`; SpecError when
     the version chosen for it does not fit."""
+    request = with_full_version(request, offers)
     chosen = [offers[name] for name in hosts_in_turn(request)]
     version = _version(request, chosen)
     ticket = draft_ticket(request, chosen, places)

@@ -59,7 +59,7 @@ def _integer(option: Option, text: str) -> int | None:
     if option.unit == "ms":
         return quantities.parse_duration(text, quantities.MILLISECOND)
     if option.unit == "bytes" and text[-1:].isalpha():
-        return quantities.parse_size(text)
+        return quantities.parse_size(text) or None  # 0 would mean "default"
     return quantities.parse_integer(text)
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.errors import Problem
+from clusters.core.quantities import format_size
 from clusters.core.releases import Version
 from clusters.core.retention import retention_problems, wrong_retention
 from clusters.core.text import Text, say
@@ -236,6 +237,12 @@ def _wrong_integer(option: Option, value: object) -> Text | None:
         option.low <= value <= option.high or value in option.also
     ):
         return None
+    if option.unit == "bytes":
+        return say(
+            "Use a size from {low} to {high} (limits set by the panel).",
+            low=format_size(option.low),
+            high=format_size(option.high),
+        )
     return say(
         "Use a whole number from {low} to {high}{unit} (limits set by the panel).",
         low=option.low,

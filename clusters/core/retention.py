@@ -53,6 +53,12 @@ def retention_problems(values: Mapping[str, object]) -> Iterator[Problem]:
         yield Problem(field=_FIELD, code="retention_too_long", text=text)
 
 
+def auto_compacts(options: Mapping[str, object]) -> bool:
+    """Whether etcd compacts by itself. A retention of zero turns that off."""
+    value = options.get("auto_compaction_retention", "0")
+    return bool(int(str(value)) if _is_number(value) else _seconds(value))
+
+
 def _is_number(value: object) -> bool:
     return type(value) in {int, str} and bool(_NUMBER.fullmatch(str(value)))
 

@@ -31,6 +31,7 @@ from clusters.core.topology import (
     failures_survived,
     quorum,
 )
+from clusters.core.version_choice import with_full_version
 
 _TOKEN = re.compile(r"[A-Za-z0-9._-]{1,128}")
 _LINE = re.compile(r"[vV]?(\d{1,3})\.(\d{1,3})(?!\d)", re.ASCII)
@@ -40,7 +41,7 @@ def request_problems(
     request: ClusterRequest, offers: Mapping[str, HostOffer], places: Places = NOWHERE
 ) -> Iterator[Problem]:
     """Everything wrong with a request, each problem at its field."""
-    request = with_host(request, offers)
+    request = with_full_version(with_host(request, offers), offers)
     yield from _name_problems(request)
     yield from _size_problems(request)
     yield from _member_name_problems(request)

@@ -54,7 +54,7 @@ class MembersCommand(BuildingCommand):
 
     def add_wish(self, parser: CommandParser) -> None:
         """What this kind of change is told."""
-        parser.add_argument("member", help=_("name of the member"))
+        parser.add_argument("member", help=_("name or ID of the member"))
 
     def wish(self, given: Namespace) -> Wish:
         return Wish(kind=self.kind, member=given.member)
@@ -64,7 +64,8 @@ class MembersCommand(BuildingCommand):
         found = queries.member_change(given.name, wish)
         if given.dry_run:
             return show_change(self, given, found)
-        confirm = getattr(given, "confirm", "") or self._typed(given, found)
+        confirm = getattr(given, "confirm", "")
+        typed = "" if confirm else self._typed(given, found)
         operation = with_consent(
             self,
             given,
@@ -73,7 +74,8 @@ class MembersCommand(BuildingCommand):
                 given.name,
                 wish,
                 accept=codes,
-                confirm=confirm,
+                confirm=confirm or typed,
+                previewed=found.fingerprint if typed else "",
                 generation=found.generation,
             ),
             _("Do it anyway? [y/N] "),
@@ -158,12 +160,13 @@ def show_change(
     else:
         for line in change_lines(found):
             command.say(line)
-    return Exit.DONE
+    is_refused = any(not problem.can_accept for problem in found.problems)
+    return Exit.BAD_INPUT if is_refused else Exit.DONE
 
 
 def _as_json(found: MemberChange | Replacement) -> dict[str, Any]:
     """What the panel alone needs to know is left out."""
-    own = {"newcomers", "request", "places"}
+    own = {"newcomers", "request", "places", "fingerprint"}
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
         for p in found.problems
@@ -185,6 +188,8 @@ def change_lines(found: MemberChange | Replacement) -> Iterator[str]:
     if isinstance(found, MemberChange) and found.way:
         rows = ((each.version, each.reason, each.back) for each in found.way)
         yield from table([(_("RELEASE"), _("WHY"), _("GOING BACK")), *rows])
+    if isinstance(found, MemberChange):
+        yield from (f"{each.name}: {each.old} -> {each.new}" for each in found.settings)
     for problem in found.problems:
         yield f"{problem.code}: {translate(problem.text)}"
     if found.text:

@@ -3,14 +3,13 @@
 from argparse import Namespace
 from argparse import _ActionsContainer as ActionsContainer
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.option_values import read_value
+from clusters.core.option_input import option_name, option_value
 from clusters.core.options import OPTIONS, OptionKind
 from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.core.request_fields import (
@@ -28,7 +27,6 @@ _REPEATED = (
     FieldKind.ALIASES,
     FieldKind.LABELS,
 )
-_TRUTH = {"true": True, "yes": True, "false": False, "no": False}
 
 
 def add_request_arguments(parser: CommandParser) -> None:
@@ -112,18 +110,30 @@ def options_from(pairs: Sequence[str]) -> dict[str, str | int | bool]:
         if not equals:
             text = say("Write KEY=VALUE instead of {words}.", words=pair[:60])
             raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
-        name = key.strip().lstrip("-").replace("-", "_")
-        options[name] = _value(name, value.strip())
+        name = option_name(key.strip())
+        options[name] = option_value(name, value.strip())
     return options
 
 
-def _value(name: str, written: str) -> str | int | bool:
-    option = OPTIONS.get(name)
-    if option is None:
-        return written
-    if option.kind == OptionKind.BOOLEAN and written.lower() in _TRUTH:
-        return _TRUTH[written.lower()]
-    if option.kind == OptionKind.INTEGER:
-        with suppress(ValueError):
-            return int(written)  # 0100 is a hundred here, not octal as for etcd
-    return read_value(option, written)
+def rewrite_etcd_flags(argv: Sequence[str]) -> list[str]:
+    """Turn `--max-wals=3` and `--max-wals 3` into `--option=max_wals=3`.
+
+    Registering the flags with argparse would make abbreviations such as `--me`
+    ambiguous.
+    """
+    names = {option.flag: option for option in OPTIONS.values()}
+    rest, result = list(argv), []
+    while rest and rest[0] != "--":
+        word = rest.pop(0)
+        flag, equals, value = word.partition("=")
+        if (option := names.get(flag)) is None:
+            result.append(word)
+            continue
+        if not equals and option.kind == OptionKind.BOOLEAN:
+            equals, value = "=", "true"
+        elif not equals and rest and not rest[0].startswith("--"):
+            equals, value = "=", rest.pop(0)
+        if result[-1:] == ["--option"]:
+            result.pop()
+        result.append(f"--option={option.name}{equals}{value}")
+    return [*result, *rest]

@@ -9,6 +9,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters import queries
+from clusters.management import numbers
 from clusters.management.asking import Exit, PanelCommand
 from clusters.management.following import Unseen, follow
 from clusters.management.screens import screen_for
@@ -34,6 +35,7 @@ class StartingCommand(PanelCommand):
             action="store_true",
             help=_("show the progress until the operation ends"),
         )
+        parser.register("type", float, numbers.seconds)  # also takes `5m`
         parser.add_argument(
             "--timeout",
             type=float,

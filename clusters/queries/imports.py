@@ -22,6 +22,7 @@ from clusters.core.names import network_name
 from clusters.core.request import ClusterRequest, Places
 from clusters.core.spec import HostKind
 from clusters.core.text import say
+from clusters.core.version_choice import resolve_version
 from clusters.models import DiscoveryToken
 from clusters.models.discovery_token import TokenState
 from clusters.queries.compose_text import LARGEST, read_text, write_text
@@ -90,7 +91,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
         reading = read_compose(
             document,
             name=name,
-            version=version,
+            version=resolve_version(version, chosen),
             repository=repository,
             service=service,
             in_containers=all(offer.kind != HostKind.PROCESS for offer in chosen),

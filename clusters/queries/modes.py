@@ -7,6 +7,7 @@ from clusters.core.meeting_rules import FIELDS, version_misfits
 from clusters.core.releases import Version
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BY_REGISTRY, BootstrapMode
+from clusters.core.version_choice import resolve_version
 from clusters.queries.texts import translate
 
 _PROTOCOLS = {
@@ -43,7 +44,7 @@ class GridCell:
 
 def mode_cards(request: ClusterRequest) -> tuple[ModeCard, ...]:
     """Every mode, and whether members of the version asked for can meet in it."""
-    version = Version.parse(request.version)
+    version = Version.parse(resolve_version(request.version))
     return tuple(_card(mode, request, version) for mode in BootstrapMode)
 
 

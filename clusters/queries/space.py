@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
+from clusters.core.retention import auto_compacts
 from clusters.core.space import DAY, MONTH, Resolution, Sample, time_left
-from clusters.core.text import say_count
+from clusters.core.text import say, say_count
 from clusters.models import Cluster
 from clusters.queries.cluster_rows import facts_of, find_cluster
 from clusters.queries.texts import translate
@@ -41,6 +42,7 @@ class DatabaseSpace:
     outlook: str
     day: tuple[SizeThen, ...]
     month: tuple[SizeThen, ...]
+    compaction_note: str = ""
 
 
 def database_space(name: str) -> DatabaseSpace:
@@ -58,7 +60,20 @@ def database_space(name: str) -> DatabaseSpace:
         outlook=_outlook(left) if left else "",
         day=day,
         month=month,
+        compaction_note=_compaction_note(cluster),
     )
+
+
+def _compaction_note(cluster: Cluster) -> str:
+    """Empty if etcd or the panel compacts regularly, and for a discovery store."""
+    is_scheduled = cluster.free_space_days and not cluster.hands_off
+    if auto_compacts(cluster.options) or is_scheduled or cluster.serves:
+        return ""
+    text = say(
+        "Auto-compaction is off: old revisions fill the database unless a client such "
+        "as Kubernetes compacts them. Set auto_compaction_retention, for example to 1h."
+    )
+    return translate(text)
 
 
 def _samples(cluster: Cluster, resolution: Resolution) -> tuple[SizeThen, ...]:

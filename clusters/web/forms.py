@@ -12,7 +12,7 @@ from clusters.core.options import OPTIONS
 from clusters.core.request import ClusterRequest
 from clusters.core.request_fields import CLUSTER_FIELDS, said
 from clusters.core.spec import LOOPBACK, BootstrapMode
-from clusters.forms import request_fields
+from clusters.forms import PRESELECTED_OPTIONS, request_fields
 from clusters.queries.texts import translate
 from clusters.web.fields import Several
 from clusters.web.meeting_fields import PREFIX, discovery_fields, discovery_request
@@ -20,7 +20,12 @@ from clusters.web.option_form import WithOptions
 
 # What everybody is asked; all else is one click away.
 _FIRST = frozenset({"name", "size", "hosts", "accept"})
-_AT_FIRST = {"bootstrap": BootstrapMode.STATIC.value, "bind_address": LOOPBACK}
+PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
+_AT_FIRST = {
+    **PRESELECTED,
+    "bootstrap": BootstrapMode.STATIC.value,
+    "bind_address": LOOPBACK,
+}
 
 
 class ClusterForm(WithOptions):

@@ -10,7 +10,7 @@ from clusters import queries
 from clusters.core.spec import BootstrapMode
 from clusters.queries import CheckView, PlanPreview
 from clusters.queries.offers import default_host
-from clusters.web.forms import ClusterForm
+from clusters.web.forms import PRESELECTED, ClusterForm
 from clusters.web.meeting import Meeting, meeting_of
 from clusters.web.parameters import clean, whole_number, words
 from clusters.web.plan_form import Blocker, Judged
@@ -75,6 +75,10 @@ def first_answers(given: QueryDict) -> QueryDict:
     A link may bring answers with it.
     """
     data = answers_of_operation(given.get("from", ""))
+    # A form that is shown again has no entry for a field that the user has cleared.
+    is_resumed = bool(data) or "making" in given
+    if not is_resumed and not any(name in given for name in PRESELECTED):
+        data.update(PRESELECTED)
     for name in given:
         data.setlist(name, given.getlist(name))
     data.setdefault("name", queries.free_name("cluster"))

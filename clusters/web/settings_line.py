@@ -5,8 +5,9 @@ from collections.abc import Iterable, Mapping
 from django.utils.translation import gettext, ngettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.retention import auto_compacts
 from clusters.core.spec import BootstrapMode
-from clusters.web.forms import ClusterForm
+from clusters.web.forms import PRESELECTED, ClusterForm
 from clusters.web.meeting_fields import mode_of
 from clusters.web.store_forms import StoreForm
 from clusters.web.words import Words
@@ -26,12 +27,21 @@ def cluster_settings(form: ClusterForm, version: str) -> tuple[str, ...]:
     """`version` is the one that would be created."""
     mode = mode_of(form.data.get("bootstrap", ""))
     others = (n for n in form.own_settings if not n.startswith("discovery."))
-    return _joined(
+    parts = _joined(
         form.data.get("other_version") or form.data.get("version") or version,
         str(_MODES[mode]),
         form.data.get("client_ports", ""),
-        (name for name in others if name != "bootstrap"),
+        (name for name in others if name not in {"bootstrap", *PRESELECTED}),
     )
+    return (*parts, _compaction(form))
+
+
+def _compaction(form: ClusterForm) -> str:
+    options = form.to_request().options
+    if not auto_compacts(options):
+        return gettext("no auto-compaction")
+    retention = str(options["auto_compaction_retention"])
+    return gettext("auto-compaction: {retention}").replace("{retention}", retention)
 
 
 def store_settings(form: StoreForm, version: str) -> tuple[str, ...]:

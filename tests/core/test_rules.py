@@ -78,9 +78,9 @@ BAD = {
         "3.6.17, 3.7.4.",
     ),
     "a line of releases": bad(
-        {"version": "3.6"},
+        {"version": "3.6."},
         "version: version_unknown",
-        "“3.6” is not a full version number. Use the form 3.6.17, or leave it empty "
+        "“3.6.” is not a full version number. Use the form 3.6.17, or leave it empty "
         "for the newest.",
     ),
     "a version that is written like none": bad(

@@ -197,12 +197,18 @@ def test_one_line_says_what_is_closed(visitor, docker):
         root = visitor.preview(**changes).root
         return [part.text for part in root.id("settings-line").all("span")]
 
-    assert line() == ["etcd 3.7.4", "static member list", "automatic ports"]
+    assert line() == [
+        "etcd 3.7.4",
+        "static member list",
+        "automatic ports",
+        "auto-compaction: 1h",
+    ]
     assert line(version="3.6.17", client_ports="21001-21003", network="shared") == [
         "etcd 3.6.17",
         "static member list",
         "ports 21001-21003",
         "1 more setting",
+        "auto-compaction: 1h",
     ]
     assert line(bootstrap="discovery_v3")[1] == "v3 discovery store"
 

@@ -7,7 +7,9 @@ from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail, ValidationError
 
 from clusters.api.fields import (
+    Duration,
     Flag,
+    Options,
     OptionValue,
     StrictSerializer,
     Text,
@@ -20,6 +22,7 @@ from clusters.api.requests.discovery import DiscoveryBody
 from clusters.api.requests.members import ContainerBody
 from clusters.core.container_settings import SETTINGS
 from clusters.core.health import ClusterState
+from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest
 from clusters.core.request_fields import CLUSTER_FIELDS
 
@@ -27,7 +30,7 @@ from clusters.core.request_fields import CLUSTER_FIELDS
 class CreateBody(StrictSerializer):
     """The definition of a new cluster. The panel chooses what you leave out."""
 
-    options = serializers.DictField(
+    options = Options(
         child=OptionValue(),
         default=dict,
         help_text="Other etcd flags by name, such as heartbeat_interval.",
@@ -55,7 +58,7 @@ OF_THE_MEMBERS = {"options", *SETTINGS}
 class ChangeBody(ContainerBody):
     """Changes of etcd options and containers, or of what the panel does by itself."""
 
-    options = serializers.DictField(
+    options = Options(
         child=OptionValue(allow_null=True),
         required=False,
         help_text="Other etcd options, by name; null for etcd's own default. Members "
@@ -73,17 +76,19 @@ class ChangeBody(ContainerBody):
     hands_off = Flag(
         required=False, help_text="True: pause automatic repair. False: resume it."
     )
-    replace_after = Whole(
+    replace_after = Duration(
+        unit=MINUTE,
         required=False,
         allow_null=True,
         help_text="Minutes after which the panel replaces a lost member by itself, at "
-        "most 1440. Null: only on request.",
+        "most 1440, or a duration such as 2h. Null: only on request.",
     )
-    free_space_days = Whole(
+    free_space_days = Duration(
+        unit=DAY,
         required=False,
         allow_null=True,
         help_text="Days after which the panel frees space by itself, at most 365. "
-        "Null: only on request.",
+        "A duration such as 2w works too. Null: only on request.",
     )
     generation = Whole(
         required=False,

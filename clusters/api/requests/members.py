@@ -7,6 +7,7 @@ from rest_framework import serializers
 from clusters.api.fields import (
     LONGEST_LABEL,
     Flag,
+    Options,
     OptionValue,
     StrictSerializer,
     Text,
@@ -106,7 +107,7 @@ def take_container(body: dict[str, Any]) -> dict[str, Any]:
 class OptionsBody(ContainerBody, RollingBody):
     """Other etcd options, or other containers."""
 
-    options = serializers.DictField(
+    options = Options(
         child=OptionValue(allow_null=True),
         default=dict,
         help_text="By name; null for etcd's own default.",
@@ -119,7 +120,8 @@ class ReleaseBody(RollingBody):
     version = Text(
         default="",
         allow_blank=True,
-        help_text="Such as 3.6.17. Empty: the next one on the way.",
+        help_text="Such as 3.6.17, or 3.6 for its newest patch. "
+        "Empty: the next one on the way.",
     )
     image = Text(
         default="",

@@ -3,6 +3,7 @@
 from rest_framework import serializers
 
 from clusters.api.fields import (
+    Duration,
     Flag,
     OptionValue,
     StrictSerializer,
@@ -12,6 +13,7 @@ from clusters.api.fields import (
     Wholes,
 )
 from clusters.api.requests.base import PageQuery
+from clusters.core.quantities import HOUR
 from clusters.core.restore_settings import RestoreSettings
 
 _PORTS = (
@@ -135,10 +137,12 @@ class RecoverBody(UndoBody):
 class ScheduleBody(StrictSerializer):
     """When snapshots are taken, and which are kept. What is left out stays."""
 
-    hours = Whole(
+    hours = Duration(
+        unit=HOUR,
         required=False,
         allow_null=True,
-        help_text="Take one every so many hours, at most 720. Null: only on request.",
+        help_text="Take one every so many hours, at most 720. A duration such as 1d "
+        "works too. Null: only on request.",
     )
     hourly = Whole(required=False, help_text="Keep one of each of the last N hours.")
     daily = Whole(required=False, help_text="The same of days.")

@@ -288,6 +288,9 @@ class SpaceAnswer(Answer):
         "steadily.",
     )
     outlook = CharField(help_text="The same as a sentence; otherwise empty.")
+    compaction_note = CharField(
+        help_text="Advice if neither etcd nor the panel compacts; otherwise empty."
+    )
     day = SpaceSampleAnswer(
         many=True, help_text="The last 24 hours, a sample for each five minutes."
     )

@@ -10,8 +10,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Asker
+from clusters.core.quantities import DAY, MINUTE
 from clusters.management.asking import Exit, PanelCommand
-from clusters.management.numbers import NEVER, number_or_never
+from clusters.management.numbers import NEVER, interval
 from clusters.models.operation import Via
 
 
@@ -19,7 +20,7 @@ class Command(PanelCommand):
     """Changes only what is named."""
 
     help = gettext_noop("Change what the panel does to a cluster by itself.")
-    examples = ("shop --replace-after 15", "shop --repair off")
+    examples = ("shop --replace-after 15m", "shop --repair off")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -30,13 +31,13 @@ class Command(PanelCommand):
         )
         parser.add_argument(
             "--replace-after",
-            type=number_or_never,
+            type=interval(MINUTE),
             metavar="MINUTES",
             help=_("replace lost members after so many minutes, or `never`"),
         )
         parser.add_argument(
             "--free-space",
-            type=number_or_never,
+            type=interval(DAY),
             metavar="DAYS",
             help=_("free space in the database every so many days, or `never`"),
         )

@@ -13,7 +13,11 @@ from clusters.management.asking import Exit
 from clusters.management.building import BuildingCommand
 from clusters.management.consent import with_consent
 from clusters.management.first_look import await_host_checks
-from clusters.management.requests import add_request_arguments, request_from
+from clusters.management.requests import (
+    add_request_arguments,
+    request_from,
+    rewrite_etcd_flags,
+)
 from clusters.models.operation import Via
 
 
@@ -26,6 +30,9 @@ class Command(BuildingCommand):
         "shop --host docker --size 5 --version 3.6.17 --wait",
         "shop --dry-run",
     )
+
+    def run_from_argv(self, argv: list[str]) -> None:
+        super().run_from_argv(rewrite_etcd_flags(argv))
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_request_arguments(parser)

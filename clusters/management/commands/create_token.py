@@ -8,6 +8,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.tokens import LONGEST_DAYS
+from clusters.management import numbers
 from clusters.management.asking import Exit, PanelCommand
 
 
@@ -22,6 +23,7 @@ class Command(PanelCommand):
             "--user", required=True, help=_("an active user, who will own the token")
         )
         parser.add_argument("--name", required=True, help=_("what the token is for"))
+        parser.register("type", int, numbers.days)  # also takes `2w`
         parser.add_argument(
             "--days",
             type=int,

@@ -23,7 +23,7 @@ class Command(BuildingCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
-        parser.add_argument("member", help=_("name of the member"))
+        parser.add_argument("member", help=_("name or ID of the member"))
         parser.add_argument(
             "--accept",
             action="append",

@@ -9,8 +9,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Asker
+from clusters.core.quantities import HOUR
 from clusters.management.asking import Exit, PanelCommand
-from clusters.management.numbers import NEVER, number_or_never
+from clusters.management.numbers import NEVER, interval
 from clusters.models.operation import Via
 from clusters.queries import ScheduleView
 
@@ -19,13 +20,13 @@ class Command(PanelCommand):
     """Without a change it prints the schedule."""
 
     help = gettext_noop("Show or change when snapshots are taken and which are kept.")
-    examples = ("shop", "shop --every 1 --daily 14", "shop --every never")
+    examples = ("shop", "shop --every 1h --daily 14", "shop --every never")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
         parser.add_argument(
             "--every",
-            type=number_or_never,
+            type=interval(HOUR),
             metavar="HOURS",
             help=_("take one every so many hours, or `never`"),
         )

@@ -84,6 +84,8 @@ def _database(space: DatabaseSpace) -> Iterator[str]:
         "quota": filesizeformat(space.quota or 0),
     }
     yield f"{words % numbers} {space.outlook}".rstrip()
+    if space.compaction_note:
+        yield space.compaction_note
 
 
 def _how_it_is(page: ClusterPage) -> Iterator[str]:

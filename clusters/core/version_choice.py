@@ -1,0 +1,43 @@
+"""Resolve a minor version such as `3.6` to its newest patch release."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from clusters.core.images import image_version
+from clusters.core.releases import LINES, Version
+from clusters.core.request import ClusterRequest, HostOffer
+
+
+def resolve_version(
+    text: str, hosts: Iterable[HostOffer] = (), *, image: str = "", running: str = ""
+) -> str:
+    """The newest patch of a minor version that all hosts have or can download.
+
+    An image whose tag is of that minor version decides. The result is never an older
+    patch than the `running` one. Any other text is returned unchanged.
+    """
+    first = Version.parse(f"{text.strip()}.0")
+    if first is None or first.line not in LINES:
+        return text
+    if (tagged := image_version(image)) and tagged.line == first.line:
+        return str(tagged)
+    offered = [
+        _patches(first, (*host.facts.versions, *host.facts.pullable))
+        for host in hosts
+        if host.facts is not None
+    ]
+    common = set.intersection(*offered) if offered else set()
+    return str(max((common or {LINES[first.line].newest}) | _patches(first, [running])))
+
+
+def with_full_version(
+    request: ClusterRequest, offers: Mapping[str, HostOffer]
+) -> ClusterRequest:
+    """The request with its version resolved for its hosts."""
+    hosts = [offers[name] for name in request.hosts if name in offers]
+    version = resolve_version(request.version, hosts, image=request.image)
+    return replace(request, version=version)
+
+
+def _patches(first: Version, versions: Iterable[str]) -> set[Version]:
+    return {v for v in map(Version.parse, versions) if v and v.line == first.line}
