@@ -55,6 +55,13 @@ def test_quarantined_tests_exist_and_are_not_about_data_safety():
         assert reason
 
 
+def test_no_data_safety_test_is_sampled_away():
+    files = (ROOT / "tests").rglob("test_*.py")
+    safety = [file for file in files if DATA_SAFETY.search(file.name)]
+    assert safety
+    assert [file for file in safety if "mark.siblings" in file.read_text()] == []
+
+
 def test_a_bare_machine_has_python_and_make_and_no_real_part(tmp_path, monkeypatch):
     environment = bare_environment(tmp_path)
     for name in ("CI", "ETCDPANEL_TEST_REDIS_URL", "ETCDPANEL_TEST_POSTGRES_URL"):
