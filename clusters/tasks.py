@@ -56,7 +56,7 @@ def watch_clusters() -> None:
 @shared_task
 def watch_cluster(cluster_id: str) -> None:
     """Observe one cluster for a request that waits for the result."""
-    sweep.observe_one(int(cluster_id))
+    sweep.observe_one(uuid.UUID(cluster_id))
 
 
 @shared_task

@@ -33,7 +33,7 @@ def ring_watch() -> None:
     _ring("watch_hosts")
 
 
-def ring_cluster(cluster_id: int) -> bool:
+def ring_cluster(cluster_id: uuid.UUID) -> bool:
     """Request an observation of one cluster; False if the broker refuses it."""
     return _ring("watch_cluster", cluster_id)
 

@@ -104,7 +104,7 @@ def look_at_clusters() -> int:
     return begun
 
 
-def observe_one(cluster_id: int) -> None:
+def observe_one(cluster_id: uuid.UUID) -> None:
     """Observe a cluster without starting a repair, which would race with a request."""
     for cluster in _watched().filter(pk=cluster_id):
         with apart(cluster):

@@ -1,5 +1,6 @@
 """What was last seen of a cluster, a member or a host, and since when."""
 
+import uuid
 from typing import Any, ClassVar
 
 from django.db import models
@@ -57,7 +58,7 @@ class Observation(models.Model):
         return gettext(self.status)
 
     @classmethod
-    def began_at(cls, cluster_id: int) -> float:
+    def began_at(cls, cluster_id: uuid.UUID) -> float:
         """When a cluster's stored observation began, in Unix time by the database's
         clock; 0 if unknown."""
         rows = cls.objects.filter(cluster_id=cluster_id)

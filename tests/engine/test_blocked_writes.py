@@ -1,0 +1,78 @@
+"""What follows when writes stay blocked, or a disk is too full to defragment."""
+
+from datetime import timedelta
+
+import pytest
+
+from clusters import actions, queries
+from clusters.core.errors import BackendError
+from clusters.core.plan import StepKind
+from clusters.core.text import quote
+from clusters.drivers.memory import PretendedMaintenance
+from clusters.engine import limits
+from clusters.engine.held_data import has_formed
+from clusters.engine.steps import space
+from clusters.models import Cluster, Snapshot
+from tests.engine.conftest import ASKER
+
+pytestmark = pytest.mark.guarantee
+
+QUOTA = {"quota_backend_bytes": 64 * 1024**2}
+
+
+def verbs(world):
+    return [call["verb"] for call in world.calls()]
+
+
+def test_a_failed_check_keeps_the_change_and_is_retried_alone(
+    cluster, change, world, finish
+):
+    world.refuse("member_test_write", code="maintenance_refused")
+    done = change("configure", options=QUOTA)
+    assert (done.state, done.code) == ("failed", "writes_blocked")
+    assert not any(step.rollback for step in done.steps)
+    assert queries.cluster_options("a") == QUOTA
+
+    again = finish(actions.retry_operation(ASKER, done.id))
+    assert (again.kind, again.state) == ("clear_alarms", "succeeded")
+
+
+def test_other_options_can_change_while_writes_are_blocked(cluster, change, world):
+    world.refuse("member_test_write", code="maintenance_refused")
+    assert change("configure", options={"snapshot_count": 5000}).state == "succeeded"
+
+
+def test_a_write_that_times_out_counts_as_blocked(cluster, change, world, monkeypatch):
+    monkeypatch.setitem(limits.STEP_LIMITS, StepKind.VERIFY_WRITES, timedelta(0))
+    world.refuse("member_test_write", code="members_unavailable")
+    assert change("clear_alarms").code == "writes_blocked"
+
+
+def test_a_restored_cluster_that_refuses_writes_is_kept(cluster, world, finish):
+    finish(actions.take_snapshot(ASKER, "a"))
+    world.refuse("member_test_write", code="maintenance_refused")
+    done = finish(actions.restore_as_new(ASKER, Snapshot.objects.get().pk, name="b"))
+    assert (done.state, done.code) == ("failed", "writes_blocked")
+    assert queries.cluster_page("b").serving == 3
+    assert has_formed(Cluster.objects.get(name="b"))
+
+
+def test_defragmenting_does_not_start_without_disk_space(
+    cluster, change, world, monkeypatch
+):
+    monkeypatch.setattr(space, "SETTLE_SECONDS", 0)
+    world.free_disk(1000)
+    done = change("free_space")
+    assert (done.state, done.code) == ("failed", "disk_full")
+    assert "member_defragment" not in verbs(world)
+
+
+def test_a_disk_that_fills_up_meanwhile_names_the_restart(cluster, change, monkeypatch):
+    def fail(_self):
+        words = quote("write db.tmp.1: no space left on device")
+        raise BackendError(words, code="maintenance_refused")
+
+    monkeypatch.setattr(PretendedMaintenance, "defragment", fail)
+    done = change("defragment")
+    assert done.code == "disk_full"
+    assert "etcdpanel restart-member a etcd" in done.advice

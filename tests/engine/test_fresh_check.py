@@ -1,0 +1,65 @@
+"""Requests are decided on an observation that began after they arrived."""
+
+import pytest
+
+from clusters import actions, queries, tasks
+from clusters.actions import fresh_check
+from clusters.engine import watch
+from tests.engine.changing import refused
+from tests.engine.conftest import ASKER
+
+pytestmark = pytest.mark.guarantee
+
+
+@pytest.fixture
+def worker(monkeypatch):
+    def ring(cluster_id):
+        tasks.watch_cluster(str(cluster_id))
+        return True
+
+    monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
+    monkeypatch.setattr(fresh_check, "ring_cluster", ring)
+
+
+@pytest.mark.parametrize(
+    ("kind", "member", "code"),
+    [
+        ("stop", "etcd2", "breaks_quorum"),
+        ("restart", "etcd2", "breaks_quorum"),
+        ("remove", "etcd2", "breaks_quorum"),
+        ("downgrade", "", "other_member_down"),
+    ],
+)
+def test_a_failure_since_the_last_observation_refuses(
+    cluster, world, worker, kind, member, code
+):
+    world.remove("a-etcd3")
+    assert code in refused(kind, member, confirm=member, accept=["size_even"])
+
+
+def test_a_member_that_was_just_lost_can_be_replaced(cluster, world, worker):
+    world.remove("a-etcd3")
+    world.remove("a-etcd3-data")
+    assert actions.replace_member(ASKER, "a", "etcd3").kind == "replace"
+
+
+def test_the_wait_for_a_silent_worker_ends(cluster, worker, monkeypatch):
+    assert fresh_check.refresh_observation("a")
+    monkeypatch.setattr(fresh_check, "ring_cluster", lambda _cluster_id: True)
+    monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", 0)
+    assert not fresh_check.refresh_observation("a")
+
+
+def test_a_slow_observation_does_not_replace_a_newer_one(cluster, world, monkeypatch):
+    probe_members = watch.probe_members
+
+    def overtaken(spec, tools):
+        reports = probe_members(spec, tools)
+        monkeypatch.setattr(watch, "probe_members", probe_members)
+        world.remove("a-etcd3")
+        watch.observe_cluster(cluster)
+        return reports
+
+    monkeypatch.setattr(watch, "probe_members", overtaken)
+    watch.observe_cluster(cluster)
+    assert queries.cluster_page("a").serving == 2

@@ -1,0 +1,101 @@
+"""The write check against every etcd release, with and without authentication."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from clusters.core.outcome import Done, NotYet
+from clusters.core.plan.writes import verify_writes
+from clusters.core.writes import CORRUPT, NOSPACE, Alarm
+from clusters.engine.execute import execute
+from clusters.engine.job import Job
+from clusters.etcd.client import probe
+from clusters.etcd.compat import etcdrpc, open_client
+from clusters.etcd.maintenance import EtcdMaintenance
+from clusters.etcd.snapshots import EtcdSnapshots
+from tests.drivers.place import until
+from tests.etcd.test_client import PATIENCE, turn_login_on
+from tests.etcd.test_entrance import LINES, ROOT, WRONG
+from tests.etcd.test_snapshots import put
+
+pytestmark = [pytest.mark.guarantee, pytest.mark.parametrize("line", LINES)]
+
+FORMER_MEMBER = 0xABC
+
+
+def activate(endpoint, kind, member_id):
+    host, _, port = endpoint.rpartition(":")
+    request = etcdrpc.AlarmRequest(action="ACTIVATE", memberID=member_id, alarm=kind)
+    with open_client(host, int(port), PATIENCE) as client:
+        client.maintenancestub.Alarm(request)
+
+
+def verify(site, login=None):
+    """The outcome of the step, with these stored credentials."""
+    driver = SimpleNamespace(
+        endpoint=site.driver.endpoint,
+        probe=lambda endpoint, _seconds: probe(endpoint, PATIENCE, login),
+        maintenance=lambda endpoint: EtcdMaintenance(endpoint, login),
+        snapshots=lambda endpoint: EtcdSnapshots(endpoint, login),
+    )
+    job = Job(
+        spec=site.spec,
+        step=verify_writes(site.spec),
+        tools=SimpleNamespace(drivers={"here": driver}),
+        operation="op-1",
+        fence=1,
+        guard=lambda: None,
+        stop=lambda: False,
+        progress=lambda _numbers: None,
+    )
+    return until(lambda: execute(job), lambda outcome: not isinstance(outcome, NotYet))
+
+
+def test_only_obsolete_alarms_are_disarmed(site_with, line):
+    site = site_with(line, 1)
+    before = site.build()["etcd1"]
+    endpoint = before.endpoint
+    activate(endpoint, NOSPACE, FORMER_MEMBER)
+    activate(endpoint, NOSPACE, before.member_id)
+    activate(endpoint, CORRUPT, FORMER_MEMBER)
+    activate(endpoint, CORRUPT, 0)
+
+    assert str(verify(site).message) == "the cluster accepted a test write"
+    assert probe(endpoint, PATIENCE).revision == before.revision
+    put(endpoint, "key", "value")
+
+    activate(endpoint, CORRUPT, before.member_id)
+    failed = verify(site)
+    assert failed.code == "writes_blocked"
+    assert "CORRUPT alarm on etcd1" in str(failed.why)
+    assert EtcdMaintenance(endpoint).alarms() == {Alarm(CORRUPT, before.member_id)}
+
+
+def test_a_database_over_its_quota_fails_before_any_alarm(site_with, line):
+    site = site_with(line, 1)
+    site.spec = replace(site.spec, options={"quota_backend_bytes": 4096})
+    site.build()
+    failed = verify(site)
+    assert failed.code == "writes_blocked"
+    assert f"etcdpanel free-space {site.spec.name}" in str(failed.advice)
+
+
+def test_missing_credentials_never_hide_an_alarm(site_with, line):
+    site = site_with(line, 1)
+    endpoint = site.build()["etcd1"].endpoint
+    activate(endpoint, NOSPACE, FORMER_MEMBER)
+    turn_login_on(site.spec.members[0])
+
+    for login in (WRONG, None):
+        outcome = verify(site, login)
+        # Older releases let anybody disarm an alarm.
+        if EtcdMaintenance(endpoint, ROOT).alarms():
+            assert outcome.code == "writes_blocked"
+            assert "etcdpanel set-login" in str(outcome.advice)
+        else:
+            assert isinstance(outcome, Done)
+
+    assert str(verify(site, ROOT).message) == "the cluster accepted a test write"
+    assert isinstance(verify(site, WRONG), Done)
+    assert isinstance(verify(site), Done)
