@@ -50,13 +50,19 @@ def resume_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-def take_member_back(asker: Asker, operation_id: uuid.UUID) -> Operation:
-    """Let the latest member be as it was before its turn; then it is paused again."""
+def take_member_back(
+    asker: Asker, operation_id: uuid.UUID, *, member: str = ""
+) -> Operation:
+    """Let the latest member be as it was before its turn; then it is paused again.
+
+    `member` is the one that the user was shown; no other is rolled back.
+    """
     authorise(asker)
     with transaction.atomic():
         operation = _locked(operation_id)
         if not operation.takes_back:
             _refuse_unreturnable(operation)
+            _refuse_other_member(operation, member)
             text = say("{who} requested to roll back a member", who=asker.name)
             line = Line(code="take_back_asked", text=text)
             changes = {"pause_actor": asker.name, "paused_at": None}
@@ -109,6 +115,16 @@ def _refuse_unreturnable(operation: Operation) -> None:
             say("No member can be rolled back alone."),
             code="nothing_to_take_back",
             advice=say("Resume it, or cancel it."),
+        )
+
+
+def _refuse_other_member(operation: Operation, member: str) -> None:
+    latest = course_of(operation).latest
+    if member and latest and latest.member != member:
+        raise ConflictError(
+            say("{name} is no longer the member that was changed last.", name=member),
+            code="stale_form",
+            advice=say("Reload it, then try again."),
         )
 
 

@@ -4,6 +4,8 @@ import uuid
 from typing import Any, ClassVar
 
 from django import forms
+from django.utils.html import format_html
+from django.utils.safestring import SafeString
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
@@ -37,6 +39,17 @@ class Pem(forms.Textarea):
 
     def get_context(self, name: str, value: Any, attrs: Any) -> dict[str, Any]:
         return super().get_context(name, None, attrs)
+
+    def render(
+        self, name: str, value: Any, attrs: Any = None, renderer: Any = None
+    ) -> SafeString:
+        """Mark a value that was left out, so that the form can ask for it again."""
+        area = super().render(name, value, attrs, renderer)
+        if not value:
+            return area
+        return format_html(
+            '{}<input type="hidden" name="cleared-{}" value="on">', area, name
+        )
 
 
 class StoreForm(forms.ModelForm):
@@ -83,6 +96,9 @@ class StoreForm(forms.ModelForm):
         cleaned: dict[str, Any] = super().clean() or {}
         if any(cleaned.get(name) for name in EXTERNAL):
             self._refuse_mixed(cleaned)
+        for name in self.fields:
+            if self.data.get(f"cleared-{name}") and not self.data.get(name):
+                self.add_error(name, _CLEARED)
         complain(self, self.refusal, {"key": _OF_KEY})
         return cleaned
 
@@ -100,6 +116,10 @@ class StoreForm(forms.ModelForm):
         return StoreRequest(**said(STORE_FIELDS, answers), access=StoreAccess(**access))
 
 
+_CLEARED = _(
+    "This value was cleared after the previous error. Enter it again, or save once "
+    "more to leave it empty."
+)
 _MIXED = _(
     "Only for a store that the panel runs. Remove this value, or the address and "
     "login of the existing store."

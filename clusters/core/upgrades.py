@@ -26,7 +26,7 @@ _LEAST_BEFORE: dict[Line, Version] = {
     (3, 6): Version(3, 5, 32),
     (3, 7): Version(3, 6, 11),
 }
-# Below it, no release can be told to make room for an older one.
+# The panel's limit: it uses etcd's downgrade API, which does not reach 3.4.
 LOWEST_GOAL: Line = (3, 5)
 
 
@@ -106,7 +106,7 @@ def _before(newest: Version, following: Line) -> Stretch:
 
 
 def _minor_up(goal: Version, before: Version) -> Stretch:
-    back = say("Until the last member has it. No release leads back afterwards.")
+    back = say("Until the last member has it. The panel cannot downgrade to 3.4.")
     if before.line >= LOWEST_GOAL:
         back = say(
             "Until the last member has it; afterwards by a downgrade to {line}.",
@@ -164,7 +164,7 @@ def _problems(
     wrong = tuple(of_any)
     yield from wrong
     now, then = Version.parse(spec.version), Version.parse(goal)
-    if not wrong and now is not None and then is not None:
+    if all(p.can_accept for p in wrong) and now is not None and then is not None:
         yield from of_direction(spec, now, then)
 
 
@@ -191,8 +191,8 @@ def _of_older(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Proble
         yield _problem("version_newer", text)
     elif then.line < LOWEST_GOAL and then.line != now.line:
         text = say(
-            "No release leads back to {line}. Create a cluster of {line} and copy the "
-            "keys to it.",
+            "The panel cannot downgrade to {line}. Restore a snapshot of {line} as a "
+            "new cluster, or follow etcd's downgrade guide by hand.",
             line=_named(then.line),
         )
         yield _problem("no_way_back", text)
@@ -259,6 +259,21 @@ def gate_problems(now: Version, then: Version) -> Iterator[Problem]:
             way=_listed(now, then),
         )
         yield _problem("patch_first", text)
+
+
+def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
+    """For a cluster with authentication enabled; see etcd's guide upgrade_3_5."""
+    now, then = Version.parse(running), Version.parse(goal)
+    if now and then and (now.line, then.line) == ((3, 4), (3, 5)):
+        text = say(
+            "etcd does not support a rolling upgrade from 3.4 to 3.5 while "
+            "authentication is enabled, because the format of its WAL entries changed. "
+            "Run `etcdctl auth disable` before and `etcdctl auth enable` afterwards, "
+            "or accept “upgrade_with_auth”."
+        )
+        yield Problem(
+            field="version", code="upgrade_with_auth", text=text, can_accept=True
+        )
 
 
 def _skipped(now: Version, then: Version) -> Problem:

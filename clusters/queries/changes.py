@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from clusters.core.concern import Code
 from clusters.core.container_settings import SETTINGS, with_settings
 from clusters.core.errors import Problem
 from clusters.core.health import MemberStatus
@@ -105,6 +106,10 @@ def member_change(name: str, wish: Wish) -> MemberChange:
         offers=offers,
         by_hand=facts.get("by_hand") or {"strangers": [], "missing": []},
         db_size=db_size,
+        has_authentication=any(
+            note["code"] in {Code.AUTH_ON, Code.LOGGED_IN}
+            for note in facts.get("notes", ())
+        ),
     )
     problems = tuple(OBJECTIONS[wish.kind](asked))
     is_planned = all(problem.can_accept for problem in problems)

@@ -23,12 +23,14 @@ from clusters.core.releases import Version
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.core.upgrades import (
+    authentication_problems,
     downgrade_problems,
     goal_of_downgrade,
     goal_of_upgrade,
     host_release_problems,
     upgrade_problems,
 )
+from clusters.core.version_choice import resolve_version
 from clusters.models.operation import Kind
 from clusters.queries.wishes import Question
 
@@ -44,6 +46,10 @@ def adoptable(asked: Question) -> tuple[MemberSpec, ...]:
 def goal_of(asked: Question) -> str:
     """The release that was asked for, or the next one on the way."""
     if written := asked.wish.version:
+        hosts = [asked.offers[host] for host in asked.spec.hosts]
+        written = resolve_version(
+            written, hosts, image=asked.wish.image, running=asked.spec.version
+        )
         return str(Version.parse(written) or written)
     is_upgrade = asked.wish.kind == Kind.UPGRADE
     goal = goal_of_upgrade if is_upgrade else goal_of_downgrade
@@ -99,6 +105,8 @@ def _configuring(asked: Question) -> Iterator[Problem]:
 def _upgrading(asked: Question) -> Iterator[Problem]:
     goal = goal_of(asked)
     yield from upgrade_problems(asked.spec, goal, asked.wish.image, asked.seen.releases)
+    if asked.has_authentication:
+        yield from authentication_problems(asked.spec.version, goal)
     yield from _new_release(asked, goal)
 
 

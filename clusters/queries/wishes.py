@@ -50,6 +50,7 @@ class Question:
     offers: Mapping[str, HostOffer]
     by_hand: Mapping[str, Any]
     db_size: int
+    has_authentication: bool = False
 
     @property
     def member(self) -> MemberSpec:

@@ -59,6 +59,7 @@ def _form(
         "login": known,
         # Not `user`: that is who reads the page.
         "etcd_user": request.POST.get("user") or known.user or _USER,
+        "accepted": request.POST.getlist("accept"),
         "notes": {p.field: translate(p.text) for p in problems if not p.can_accept},
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
     }

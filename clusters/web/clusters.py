@@ -17,6 +17,7 @@ from clusters import actions, queries
 from clusters.actions.asking import authorise
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.spec import Role
+from clusters.core.text import say
 from clusters.queries.exports import FORMATS
 from clusters.web import snapshots
 from clusters.web.answers import asker, is_part, page, refused, status_of, told
@@ -136,6 +137,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     form.is_valid()
     said = form.cleaned_data
     try:
+        _refuse_recreated(name, said.get("cluster", ""))
         operation = actions.delete_cluster(
             asker(request, key=said.get("key", "")),
             name,
@@ -149,11 +151,24 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     except (ConflictError, IdempotencyError) as error:
         if error.code != "stale_form":
             return refused(request, error)
-        fresh = DeleteForm(initial={"key": uuid4()})
+        fresh = DeleteForm(initial={"key": uuid4(), "snapshot": said["snapshot"]})
         return _ask_to_confirm(
             request, name, fresh, conflict=told(error), status=status_of(error)
         )
     return redirect("operation", operation_id=operation.pk)
+
+
+def _refuse_recreated(name: str, shown_uuid: str) -> None:
+    """A new cluster of the same name can have the generation that the page showed."""
+    if shown_uuid and shown_uuid != queries.cluster_uuid(name):
+        raise ConflictError(
+            say(
+                "{name} was deleted and created again since this page was opened.",
+                name=name,
+            ),
+            code="stale_form",
+            advice=say("Review the updated plan, then confirm again."),
+        )
 
 
 def _ask_to_confirm(
@@ -166,6 +181,7 @@ def _ask_to_confirm(
 ) -> HttpResponse:
     removal = queries.removal_of(name)
     form.initial["generation"] = removal.generation
-    kept = queries.snapshot_total(cluster_uuid=queries.cluster_uuid(name))
+    form.initial["cluster"] = queries.cluster_uuid(name)
+    kept = queries.snapshot_total(cluster_uuid=form.initial["cluster"])
     context = {"removal": removal, "form": form, "conflict": conflict, "kept": kept}
     return render(request, "clusters/delete.html", context, status=status)

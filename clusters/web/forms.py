@@ -128,3 +128,4 @@ class DeleteForm(forms.Form):
     snapshot = forms.BooleanField(required=False, initial=True)
     generation = forms.IntegerField(required=False, widget=forms.HiddenInput)
     key = forms.CharField(required=False, max_length=60, widget=forms.HiddenInput)
+    cluster = forms.CharField(required=False, widget=forms.HiddenInput)

@@ -37,6 +37,19 @@ class ImportProposal(Judged):
         return self.view.needed if self.view else ""
 
     @property
+    def clears_env_file(self) -> bool:
+        """Without a readable Compose file, no variable is known to be safe to show."""
+        is_read = self.view is not None and self.view.request is not None
+        return bool(self.form.data.get("env_file")) and not (is_read or self.env_file)
+
+    @property
+    def lost_env_file(self) -> bool:
+        """The previous page cleared the variables, and they were not entered again."""
+        return "cleared-env_file" in self.form.data and not self.form.data.get(
+            "env_file"
+        )
+
+    @property
     def most_bytes(self) -> int:
         """Of a file that may be read; in UTF-16 a letter has two."""
         return 2 * LARGEST
@@ -130,6 +143,8 @@ def _created(request: HttpRequest, data: QueryDict) -> HttpResponse:
     proposal = _judge(data)
     if proposal.view is None:
         proposal.form.add_error("compose", _("Paste a Compose file or choose one."))
+        return _form(request, proposal, status=INVALID)
+    if proposal.lost_env_file:
         return _form(request, proposal, status=INVALID)
     by = asker(request, words(request.POST, "key"))
     try:

@@ -81,7 +81,8 @@ def resume(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @page
 def take_back(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Let the latest member be as it was, and no other."""
-    actions.take_member_back(asker(request), operation_id)
+    member = words(request.POST, "member")
+    actions.take_member_back(asker(request), operation_id, member=member)
     return redirect("operation", operation_id=operation_id)
 
 

@@ -12,11 +12,12 @@ from django.views.decorators.http import require_http_methods
 from clusters import actions, queries
 from clusters.actions.asking import authorise
 from clusters.core.errors import SpecError
+from clusters.core.quantities import HOUR, parse_duration, parse_integer
 from clusters.queries.texts import translate
 from clusters.web.answers import asker, page, status_of
-from clusters.web.parameters import whole_number
 
 _HOURS = (1, 2, 3, 6, 12, 24)
+_UNREADABLE = -1
 _KEPT = ("hourly", "daily", "weekly")
 
 
@@ -44,14 +45,14 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
 
 
 def _changes(request: HttpRequest) -> dict[str, int | None]:
-    """An empty choice of hours is "never"; what is no number is left as it is."""
-    changes: dict[str, int | None] = {
-        "hours": whole_number(request.POST.get("hours", "")) or None
-    }
-    for name in _KEPT:
-        written = request.POST.get(name, "")
-        if written.isdecimal():
-            changes[name] = int(written[:9])
+    """An empty choice of hours is "never". What is unreadable is out of range."""
+    hours = request.POST.get("hours", "")
+    changes: dict[str, int | None] = {"hours": None}
+    if (count := parse_duration(hours or "0", HOUR)) != 0:
+        changes["hours"] = count or _UNREADABLE
+    for name in request.POST.keys() & _KEPT:
+        count = parse_integer(request.POST.get(name, ""))
+        changes[name] = _UNREADABLE if count is None else count
     return changes
 
 
@@ -74,7 +75,10 @@ def _form(
         "name": name,
         "schedule": found,
         "hours": sorted({*_HOURS, found.hours or _HOURS[0]}),
-        "kept": [(n, labels[n], getattr(found, n), wrong.get(n)) for n in _KEPT],
+        "kept": [
+            (n, labels[n], request.POST.get(n, getattr(found, n)), wrong.get(n))
+            for n in _KEPT
+        ],
         "seen": _mark(found),
         "wrong": wrong.get("hours"),
     }

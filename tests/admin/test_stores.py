@@ -101,6 +101,16 @@ def test_secrets_do_not_come_back_with_a_form_that_is_refused(send):
     assert CANARY not in page.html
 
 
+@pytest.mark.guarantee
+def test_a_typo_does_not_silently_drop_the_certificates(send):
+    store = {"protocol": "v3", "member_url": THEIRS}
+    assert 'name="cleared-ca"' in send(name="A B", ca="PEM", **store).html
+    page = send(name="ours", **store, **{"cleared-ca": "on"})
+    assert "Enter it again" in page.error_at("ca")
+    assert not Store.objects.exists()
+    assert 'name="cleared-ca"' not in page.html
+
+
 def test_fields_of_both_kinds_are_refused_at_their_fields(send):
     page = send(name="ours", host="docker", member_url=THEIRS)
     assert page.error_at("host").startswith("Only for a store that the panel runs")

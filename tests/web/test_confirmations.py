@@ -123,7 +123,9 @@ def test_an_election_does_not_invalidate_a_rolling_restart(visitor, demo):
     assert submit(visitor, page, path).status == 302
 
 
-@pytest.mark.parametrize("page_name", ["resize", "compact", "members/etcd2/replace"])
+@pytest.mark.parametrize(
+    "page_name", ["resize", "compact", "delete", "members/etcd2/replace"]
+)
 def test_a_new_cluster_of_the_same_name_is_not_changed(visitor, demo, page_name):
     page = visitor.get(path := f"{DEMO}{page_name}/")
     demo.delete()
@@ -185,3 +187,41 @@ def test_a_viewer_gets_the_preview_but_cannot_run_it(visitor, demo, page_name, s
     assert not page.root.all("button", id="run-change")
     assert submit(visitor, page, path).status == 403
     assert not Operation.objects.exists()
+
+
+def test_a_stale_delete_page_keeps_the_snapshot_choice(visitor, demo):
+    values = fields(visitor.get(path := f"{DEMO}delete/"), path)
+    del values["snapshot"]
+    Cluster.objects.update(generation=9)
+    page = visitor.post(path, values, confirm="demo")
+    assert page.status == 409
+    assert "snapshot" not in fields(page, path)
+
+
+def test_a_chosen_host_that_became_unusable_is_not_swapped(visitor, docker):
+    builders.host_row("far", usable=False)
+    page = visitor.create(hosts="far")
+    assert submit(visitor, page, "/clusters/new/").status == 422
+    assert not Cluster.objects.exists()
+
+
+def test_a_schedule_with_an_empty_field_is_not_saved(visitor, demo):
+    page = visitor.post(f"{DEMO}snapshots/schedule/", hours="12", daily="", weekly="9")
+    assert page.status == 422
+    assert page.notes("daily")
+    assert page.root.id("id_weekly")["value"] == "9"
+    assert page.root.one("option", value="12").has("selected")
+
+
+def test_a_typo_in_a_compose_file_does_not_silently_drop_the_env(visitor, docker):
+    path = "/clusters/import/"
+    fixed = {
+        "compose": "services: {etcd1: {image: 'quay.io/coreos/etcd:${TAG:-v3.6.17}'}}"
+    }
+    typo = {"compose": "services: {", "env_file": "TAG=v3.5.36"}
+    page = submit(visitor, visitor.get(path), path, typo)
+    page = submit(visitor, page, path, fixed)
+    assert "The .env was cleared" in page.text
+    assert not Cluster.objects.exists()
+    submit(visitor, page, path, typo | fixed)
+    assert Cluster.objects.get().version == "3.5.36"

@@ -399,7 +399,9 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
     assert "paused by ann 0 s ago" in page.text
     assert "Members with the new release: 1 of 1." in page.text
     assert "Roll back etcd1" in page.text
-    assert visitor.post(f"{path}take-back/").leads_to == path
+    shown = page.root.one("input", name="member")["value"]
+    assert visitor.post(f"{path}take-back/", member="etcd2").status == 409
+    assert visitor.post(f"{path}take-back/", member=shown).leads_to == path
     assert offered() == ["cancel"]
 
 
