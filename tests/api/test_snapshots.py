@@ -85,7 +85,7 @@ def test_the_schedule_is_shown_and_changed(api, home, docker):
     assert wrong["errors"]["hours"][0]["code"] == "hours_invalid"
     for day in (1, 2):
         taken_at = f"2026-12-0{day}T00:00:00Z"
-        keep(home, cluster_uuid=str(cluster.pk), taken_at=taken_at)
+        keep(home, cluster_uuid=str(cluster.pk), taken_at=taken_at, reason="scheduled")
     refused = api.send("PATCH", path, {"hourly": 1}).json()
     (found,) = refused["errors"]["hourly"]
     assert (found["code"], found["can_accept"]) == ("snapshots_go", True)

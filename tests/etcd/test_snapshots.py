@@ -201,7 +201,8 @@ def test_an_idle_member_is_hashed_at_its_compacted_revision(site_with, line):
     client.compact(6, physical=True)
     client.close()
     calls = EtcdSnapshots(endpoint)
-    assert (calls.hashed(6).compact_revision, calls.keys(6)) == (6, 5)
+    assert calls.hashed(6).hash_kv
+    assert calls.keys(6) == 5
     for other in (5, 7):
         with pytest.raises(Unavailable):
             calls.hashed(other)

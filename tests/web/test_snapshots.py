@@ -80,9 +80,11 @@ def test_an_old_cluster_is_offered_a_schedule(visitor, kept):
 def test_what_a_rule_deletes_is_shown_before_and_again_when_it_is_more(
     visitor, kept, home
 ):
-    for hour in range(3):
+    for hour in range(4):
         taken_at = f"2026-12-01T0{hour}:00:00Z"
-        keep(home, cluster_uuid=kept.cluster_uuid, taken_at=taken_at)
+        keep(
+            home, cluster_uuid=kept.cluster_uuid, taken_at=taken_at, reason="scheduled"
+        )
     answers = {"hours": "1", "hourly": "2", "daily": "0", "weekly": "0"}
     asked = visitor.post(SCHEDULE, answers)
     assert (asked.status, SnapshotSchedule.objects.count()) == (422, 0)

@@ -26,6 +26,8 @@ from clusters.etcd.snapshots import Hashed, Snapshots
 from clusters.models import Cluster, Operation
 from clusters.models.operation import Kind, Via
 
+# Steps of earlier releases stored this message, so it stays in the catalog.
+_SKIPPED = say("none could be taken: {why}")
 _FAILED = "failed"
 _REASONS: dict[str, Reason] = {
     Kind.DELETE: Reason.BEFORE_DELETE,
