@@ -2,7 +2,7 @@
 
 import secrets
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -10,22 +10,26 @@ from django.db import transaction
 
 from clusters.actions.asking import Asker, active_operation, authorise, once
 from clusters.actions.finding import find_cluster
+from clusters.actions.fresh_check import refresh_observation
 from clusters.actions.giving_way import start_instead
 from clusters.actions.trials import try_uploaded
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.member_rules import BREAKS_QUORUM
+from clusters.core.plan import StepKind
+from clusters.core.plan.restoring import EARLIER
 from clusters.core.rules import unaccepted
 from clusters.core.text import say
-from clusters.models import Cluster, Operation
+from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import Kind
+from clusters.models.step import StepState
 from clusters.queries.recovering import recovery
 from clusters.queries.restoring import (
     away_problems,
     cluster_of,
-    earlier_of,
     in_place_problems,
 )
 from clusters.queries.snapshots import kept_snapshot
+from clusters.queries.undo import earlier_of, undo_problems, unsaved_earlier
 
 
 def prove_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Operation:
@@ -35,7 +39,9 @@ def prove_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Operation:
     if row.manifest.get("uploaded"):
         return try_uploaded(asker, row)
     request = {"name": cluster_of(row).name, "snapshot": row.key}
-    return _once(asker, Kind.PROVE, request)
+    return once(
+        asker, Kind.PROVE, request, partial(_start, asker, Kind.PROVE, request, {})
+    )
 
 
 def restore_in_place(
@@ -44,40 +50,73 @@ def restore_in_place(
     *,
     confirm: str,
     raise_revision: bool = True,
+    accept: Sequence[str] = (),
 ) -> Operation:
     """Let a cluster go back to a snapshot of its own; `confirm` is its name.
 
-    What it holds now is kept for days, and `undo_restore` returns to it.
+    Its current data is saved as a snapshot, which `undo_restore` restores.
     """
     authorise(asker)
     row = kept_snapshot(snapshot_id)
-    cluster = cluster_of(row)
-    _refuse_unconfirmed(cluster.name, confirm)
-    if wrong := (*in_place_problems(cluster, row), *away_problems(cluster)):
-        raise SpecError(wrong)
+    name = cluster_of(row).name
+    _refuse_unconfirmed(name, confirm)
     request = {
-        "name": cluster.name,
+        "name": name,
         "snapshot": row.key,
         "raise_revision": raise_revision,
-        "accept": [BREAKS_QUORUM],
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
     }
-    return _once(asker, Kind.RESTORE, request, lambda: {"mark": secrets.token_hex(3)})
+
+    def ask() -> Operation:
+        refresh_observation(name)
+        cluster = find_cluster(name)
+        problems = (*in_place_problems(cluster, row), *away_problems(cluster))
+        if wrong := unaccepted(problems, accept):
+            raise SpecError(wrong)
+        return _start(asker, Kind.RESTORE, request, _restore_choices(cluster))
+
+    return once(asker, Kind.RESTORE, request, ask)
 
 
-def undo_restore(asker: Asker, name: str, *, confirm: str) -> Operation:
-    """Return to what a cluster held before it was restored; `confirm` is its name."""
+def undo_restore(
+    asker: Asker,
+    name: str,
+    *,
+    confirm: str,
+    raise_revision: bool = True,
+    accept: Sequence[str] = (),
+    shown: str = "",
+) -> Operation:
+    """Restore the data that the last restore replaced; `confirm` is the cluster's name.
+
+    `shown` is the ISO time of the restore that the user saw and confirmed.
+    """
     authorise(asker)
-    cluster = find_cluster(name)
-    _refuse_unconfirmed(cluster.name, confirm)
-    earlier = earlier_of(cluster)
-    if earlier.problem is not None:
-        raise SpecError([earlier.problem])
-    if wrong := tuple(away_problems(cluster)):
-        raise SpecError(wrong)
-    request = {"name": cluster.name, "undo": True, "accept": [BREAKS_QUORUM]}
-    return _once(
-        asker, Kind.RESTORE, request, lambda: {"earlier": earlier.spec.as_json()}
-    )
+    _refuse_unconfirmed(find_cluster(name).name, confirm)
+    request = {
+        "name": name,
+        "undo": True,
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
+        **({} if raise_revision else {"raise_revision": False}),
+    }
+
+    def ask() -> Operation:
+        refresh_observation(name)
+        cluster = find_cluster(name)
+        earlier = earlier_of(cluster)
+        if earlier and shown not in {"", earlier.since.isoformat()}:
+            raise ConflictError(
+                say("{name} was restored again in the meantime.", name=name),
+                code="restored_again",
+                advice=say("Check what the undo returns to now, then confirm again."),
+            )
+        if wrong := unaccepted(tuple(undo_problems(name)), accept):
+            raise SpecError(wrong)
+        key = earlier.snapshot.key if earlier and earlier.snapshot else EARLIER
+        chosen = {**_restore_choices(cluster), "snapshot": key}
+        return _start(asker, Kind.RESTORE, request, chosen)
+
+    return once(asker, Kind.RESTORE, request, ask)
 
 
 def recover_cluster(
@@ -87,6 +126,7 @@ def recover_cluster(
     confirm: str,
     accept: Sequence[str] = (),
     hosts: Sequence[str] = (),
+    raise_revision: bool = True,
 ) -> Operation:
     """Make a cluster whole again of what its surviving members have, though most are
     gone for good; `confirm` is its name.
@@ -99,42 +139,69 @@ def recover_cluster(
         "name": cluster.name,
         "accept": [BREAKS_QUORUM, *sorted(accept)],
         **({"hosts": list(hosts)} if hosts else {}),
+        **({} if raise_revision else {"raise_revision": False}),
     }
 
     def ask() -> Operation:
         _refuse_unconfirmed(cluster.name, confirm)
+        refresh_observation(cluster.name)
         found = recovery(cluster.name, hosts)
         if wrong := unaccepted(found.problems, accept):
             raise SpecError(wrong)
         # The clock of a new host is no reason to stay without a cluster.
         accepted = [*request["accept"], "clock_differs"]
-        chosen = {"mark": secrets.token_hex(3), **found.request, "accept": accepted}
-        return _start(asker, Kind.RECOVER, request, lambda: chosen)
+        chosen = {**_restore_choices(cluster), **found.request, "accept": accepted}
+        return _start(asker, Kind.RECOVER, request, chosen)
 
     return once(asker, Kind.RECOVER, request, ask)
 
 
-def _once(
-    asker: Asker,
-    kind: Kind,
-    request: Mapping[str, Any],
-    chosen: Callable[[], Mapping[str, Any]] = dict,
-) -> Operation:
-    """`chosen` is what the panel adds to it, so the same request has the same hash."""
-    return once(asker, kind, request, partial(_start, asker, kind, request, chosen))
+def retry_restore(asker: Asker, old: Operation, cluster: Cluster) -> Operation:
+    """Repeat a restore, undo or recovery, checked against the cluster as it is now."""
+    steps = old.steps.filter(started_at__isnull=False)
+    later = StepRecord.objects.filter(
+        operation__cluster=cluster,
+        operation__created_at__gte=old.created_at,
+        kind=StepKind.KEEP_DATA,
+        state=StepState.SUCCEEDED,
+    )
+    if later.exists():
+        raise ConflictError(
+            say(
+                "{name} already uses restored data. A retry would replace what was "
+                "written since.",
+                name=cluster.name,
+            ),
+            code="superseded",
+        )
+    request = dict(old.request)
+    if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
+        problems = tuple(in_place_problems(cluster, row))
+        if wrong := unaccepted(problems, request["accept"]):
+            raise SpecError(wrong)
+    # Volumes that a member has run on are never overwritten.
+    has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
+    chosen = _restore_choices(cluster) if has_run else {}
+    return _start(asker, Kind(old.kind), request, chosen)
+
+
+def _restore_choices(cluster: Cluster) -> dict[str, Any]:
+    """`mark` is the suffix of the new volumes and of the new cluster token."""
+    return {"mark": secrets.token_hex(3), **unsaved_earlier(cluster)}
 
 
 def _start(
     asker: Asker,
     kind: Kind,
     request: Mapping[str, Any],
-    chosen: Callable[[], Mapping[str, Any]],
+    chosen: Mapping[str, Any],
 ) -> Operation:
+    """`chosen` is added after hashing, so that equal requests have equal hashes."""
     cluster: Cluster = find_cluster(request["name"])
     with transaction.atomic():
         running = active_operation(cluster.name)
         operation = start_instead(asker, kind, cluster, request, running)
-        operation.request = {**request, **chosen()}
+        operation.request = {**request, **chosen}
         operation.save(update_fields=["request"])
     return operation
 

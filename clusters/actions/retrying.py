@@ -9,7 +9,7 @@ from clusters.actions.asking import Asker, authorise, key_reused, once, start
 from clusters.actions.clusters import create_cluster, delete_cluster
 from clusters.actions.members import change_members, replace_member, wish_of
 from clusters.actions.operations import UNFINISHED, find
-from clusters.actions.restoring import prove_snapshot
+from clusters.actions.restoring import prove_snapshot, retry_restore
 from clusters.core.errors import ConflictError
 from clusters.core.member_rules import BREAKS_QUORUM
 from clusters.core.plan import StepKind
@@ -86,6 +86,12 @@ def _again(
         return delete_cluster(
             asker, cluster.name, confirm=cluster.name, snapshot=wanted
         )
+    return _repeat(asker, kind, old, cluster)
+
+
+def _repeat(asker: Asker, kind: Kind, old: Operation, cluster: Cluster) -> Operation:
+    if kind in {Kind.RESTORE, Kind.RECOVER}:
+        return retry_restore(asker, old, cluster)
     _refuse_spent(old, cluster)
     return start(asker, kind, cluster, old.request)
 

@@ -56,14 +56,10 @@ def start_flags(
     return f"--initial-cluster={others}", "--initial-cluster-state=existing"
 
 
-def restore_flags(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    """What etcd's tool is told of a member whose data it makes from a snapshot.
-
-    A revision far above the old one lets clients notice: a watch from a revision that
-    was reached before would otherwise wait, and miss all until it is reached again.
-    """
+def restore_flags(spec: ClusterSpec, member: MemberSpec, bump: int) -> tuple[str, ...]:
+    """The flags of `etcdutl snapshot restore`; see core.revisions for `bump`."""
     others = ",".join(f"{one.name}={spec.peer_url(one)}" for one in spec.voters)
-    raised = ("--bump-revision=1000000000", "--mark-compacted")
+    raised = (f"--bump-revision={bump}", "--mark-compacted")
     return (
         f"--name={member.name}",
         f"--initial-cluster={others}",

@@ -31,7 +31,7 @@ class Copy(StrEnum):
     SAME = "same"
     OTHER = "other"
     SILENT = "silent"
-    # Of a snapshot that came from elsewhere.
+    # Not compared: the snapshot was uploaded, or taken from a stopped member.
     UNKNOWN = "unknown"
 
 
@@ -221,8 +221,9 @@ def agreement(taken: Manifest) -> Text:
     others = _names(taken, Copy.OTHER)
     if others:
         return say("{names} held other data", names=others)
-    if len(taken.members) == 1:
-        return say("from the only member")
+    if len(taken.members) == 1 or _names(taken, Copy.UNKNOWN):
+        stopped = say("from {name}, after writes had stopped", name=taken.member)
+        return say("from the only member") if len(taken.members) == 1 else stopped
     same = sum(copy == Copy.SAME for copy in taken.members.values())
     if same == len(taken.members):
         return say("the same on all {count} members", count=same)

@@ -157,6 +157,8 @@ class ClusterSpec:
     has_new_quota: bool = False
     former_version: str = ""
     raises_revision: bool = False
+    # A restore first takes a snapshot of the volumes that the previous one kept.
+    saves_earlier: bool = False
     copies_first: str = CopyFirst.NO
 
     @property

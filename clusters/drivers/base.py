@@ -5,7 +5,7 @@ other method is one call to the host; the engine observes before and after it. M
 raise BackendError when the host refuses and Unavailable when it does not answer.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -24,6 +24,7 @@ from clusters.core.observed import (
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
 from clusters.etcd.snapshots import Snapshots
+from clusters.etcd.wal import Position
 
 Progress = Callable[[Mapping[str, int | str]], None]
 Stop = Callable[[], bool]
@@ -137,10 +138,13 @@ class Rescuing:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rescued:
-    """What that member told of itself, and a snapshot of all that it has."""
+    """The member's database with its whole WAL applied, as a local file.
 
-    told: Restored
-    pieces: Iterator[bytes]
+    `told` describes the content where the file is not in etcd's format (fake hosts).
+    """
+
+    database: Path
+    told: Restored | None = None
 
 
 class Driver(Protocol):
@@ -240,12 +244,22 @@ class Driver(Protocol):
         nobody else can reach, and ask it what it holds."""
         ...
 
-    def rescued(self, asked: Rescuing, stop: Stop) -> AbstractContextManager[Rescued]:
-        """Read the data of a member that is stopped, from a copy that goes again."""
+    def etcdutl_versions(self) -> tuple[str, ...]:
+        """The versions of etcdutl that the host can run without a download."""
         ...
 
-    def free_bytes(self, volume: str) -> int | None:
-        """Free space on the disk of a volume; None if the panel cannot see it."""
+    def wal_position(self, asked: Rescuing) -> Position | None:
+        """The last WAL entry in an existing volume; None if it has no WAL."""
+        ...
+
+    def rescued(
+        self, asked: Rescuing, scratch: Path, stop: Stop
+    ) -> AbstractContextManager[Rescued]:
+        """Apply a stopped member's WAL in a temporary copy of its volume.
+
+        Needs neither a quorum nor credentials. A remote database is downloaded to the
+        file `scratch`, which the caller deletes.
+        """
         ...
 
     def data_dir(self, volume: str) -> str:

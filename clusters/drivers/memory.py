@@ -5,6 +5,7 @@ import time
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import asdict, replace
+from pathlib import Path
 from typing import Any, Self
 
 from clusters.core.errors import BackendError
@@ -38,6 +39,7 @@ from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
 from clusters.etcd.pretended import answers, ask
 from clusters.etcd.snapshots import Hashed, Snapshots
+from clusters.etcd.wal import Position
 
 _LOOK_SECONDS = 0.05
 
@@ -235,12 +237,18 @@ class MemoryDriver:
         told = self._ask("try_snapshot", asked.volume, revision, *_content(asked))
         return Restored(**told)
 
+    def etcdutl_versions(self) -> tuple[str, ...]:
+        return tuple(v for v in self.facts().versions if not v.startswith("3.4."))
+
+    def wal_position(self, asked: Rescuing) -> Position | None:
+        found = self._ask("wal_position", asked.volume)
+        return Position(*found) if found else None
+
     @contextmanager
-    def rescued(self, asked: Rescuing, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002
+    def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002
         told = self._ask("rescue", asked.volume)
-        whole = bytes.fromhex(told.pop("copy"))
-        pieces = iter((whole, hashlib.sha256(whole).digest()))
-        yield Rescued(told=Restored(**told), pieces=pieces)
+        scratch.write_bytes(bytes.fromhex(told.pop("copy")))
+        yield Rescued(database=scratch, told=Restored(**told))
 
     def remove_volume(self, name: str) -> None:
         self._ask("remove_volume", name)

@@ -1,12 +1,15 @@
 """What all drivers know of etcd's tool that restores snapshots."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
+from clusters.core.diagnosis import explain
+from clusters.core.diagnosis.log_lines import read_line
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.text import quote, say
+from clusters.core.text import Text, quote, say
 from clusters.etcd.logins import REFUSED
+from clusters.etcd.wal import DamagedLogError
 
 TOOL = "etcdutl"
 # The member of a trial: alone, and reached by nobody.
@@ -19,8 +22,12 @@ ALONE = (
 NO_QUOTA = "--quota-backend-bytes=-1"
 # A member of a cluster that has lost its majority forgets the others.
 FORGET_OTHERS = "--force-new-cluster"
+# A single member elects itself; the default timeout would add a second of downtime.
+FAST_ELECTION = ("--heartbeat-interval=10", "--election-timeout=100")
+DATABASE = "member/snap/db"
+DATA_DAMAGED = "data_damaged"
 START_SECONDS = 120.0
-_ERROR = re.compile(r"^Error: ?(.+)$", re.MULTILINE)
+_ERROR = re.compile(r"^(?:Error: ?|(?=panic: ))(.+)$", re.MULTILINE)
 
 
 def not_restored(lines: Iterable[str]) -> BackendError:
@@ -66,4 +73,33 @@ def silent_trial() -> BackendError:
         say("A member that was started on the snapshot does not work."),
         code="snapshot_useless",
         advice=say("Do not rely on this snapshot. Take a new one."),
+    )
+
+
+def data_damaged(why: Text) -> BackendError:
+    text = say("The member's data is damaged: {why}", why=why)
+    return BackendError(text, code=DATA_DAMAGED)
+
+
+@contextmanager
+def wal_errors() -> Iterator[None]:
+    """Report an invalid WAL as damaged data."""
+    try:
+        yield
+    except DamagedLogError as error:
+        raise data_damaged(say("its WAL has an invalid record.")) from error
+
+
+def copy_did_not_start(log: Sequence[str]) -> BackendError:
+    """Tell damaged data from a failure of the host, such as a full disk."""
+    panics = [line for line in log if line.startswith("panic: ")]
+    why = quote(read_line((panics or log or ["-"])[-1]).message, 300)
+    cause = explain(log)
+    is_damaged = cause.code == DATA_DAMAGED if cause else bool(panics)
+    if is_damaged:
+        return data_damaged(why)
+    return BackendError(
+        say("etcd did not start on a copy of the member's data: {why}", why=why),
+        code="copy_failed",
+        advice=say("Check the free disk space and memory of the host, then retry."),
     )

@@ -86,7 +86,11 @@ def _write(operation: Operation, record: StepRecord, target: ClusterSpec) -> Non
     if record.kind == StepKind.KEEP_DATA:
         _write_data(cluster, spec)
         is_whole = operation.kind == Kind.RESTORE
-        earlier = {"spec": before.as_json(), "since": since}
+        earlier = {
+            "spec": before.as_json(),
+            "since": since,
+            "snapshot": record.result.get("replaced", ""),
+        }
         # What most members had lost is nothing to return to.
         cluster.earlier = earlier if is_whole else None
     elif not cluster.etcd_id and before.predicted_cluster_id():
@@ -156,6 +160,7 @@ def _restored(
     return replace(
         before,
         members=target.members,
+        size=target.size,
         token=target.token,
         snapshot=record.result.get("snapshot", target.snapshot),
         bind_address=target.bind_address,

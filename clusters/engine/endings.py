@@ -21,6 +21,7 @@ from clusters.core.next_move import (
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Failed
 from clusters.core.plan import PLAN_VERSION, Plan, Step, StepKind
+from clusters.core.plan.data_back import plan_keep_restored
 from clusters.core.plan.order import linked
 from clusters.core.plan.planner import plan_rollback
 from clusters.core.plan.upgrading import plan_no_return
@@ -35,6 +36,7 @@ from clusters.engine.no_return import is_past_return
 from clusters.engine.observe import observe
 from clusters.engine.planning import pinned
 from clusters.engine.repairs import what_came_of
+from clusters.engine.restore_rollback import may_have_served
 from clusters.models import Cluster, Operation, StepRecord
 from clusters.models.operation import State
 from clusters.models.step import StepState, begin_anew, course_of, is_applied
@@ -306,6 +308,12 @@ def _way_back(operation: Operation, to: Ended) -> WayBack:
                 version=planned.version,
             )
             return WayBack(plan_no_return(planned), planned, advice=advice)
+        if may_have_served(operation, planned):
+            advice = say(
+                "The restored data stays in place, because clients may have written to "
+                "it. The data that it replaced is kept: see the cluster's snapshots."
+            )
+            return WayBack(plan_keep_restored(planned), planned, advice=advice)
         spec = rules.target(now, planned, _stopped(operation))
         latest = course_of(operation).latest
         if to == Ended.PAUSED and rules.one and latest:

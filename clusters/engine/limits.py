@@ -17,6 +17,9 @@ STEP_LIMITS: dict[StepKind, timedelta] = {
     StepKind.TAKE_SNAPSHOT: timedelta(minutes=60),
     StepKind.COPY_FIRST: timedelta(minutes=60),
     StepKind.PROVE_SNAPSHOT: timedelta(minutes=60),
+    StepKind.PREPARE_RESTORE: timedelta(minutes=60),
+    StepKind.SAVE_EARLIER_DATA: timedelta(minutes=60),
+    StepKind.SAVE_RUNNING_DATA: timedelta(minutes=60),
     StepKind.RESCUE_DATA: timedelta(minutes=60),
     StepKind.RESTORE_DATA: timedelta(minutes=60),
 }

@@ -40,6 +40,9 @@ LOOKS_FIRST = {
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
+    StepKind.PREPARE_RESTORE,
+    StepKind.SAVE_EARLIER_DATA,
+    StepKind.SAVE_RUNNING_DATA,
     StepKind.COPY_FIRST,
 }
 

@@ -292,6 +292,9 @@ def _judge(
         "found_id": as_hex(ours.found_id) if ours.found_id else "",
         "drift": [line.as_json() for line in found_drift],
         "odd": odd,
+        "authentication": max(
+            (r.wants_login for r in ours.reports.values() if r.serves), default=None
+        ),
         "began_at": began,
         "by_hand": _by_hand(list_drift(spec, ours, known)),
         "outdated": stale.as_json() if stale else None,

@@ -40,7 +40,6 @@ from clusters.queries.recovering import RecoveryView, recovery
 from clusters.queries.recovery_reports import RecoveryReport, recovery_report
 from clusters.queries.removals import RemovalView, removal_of
 from clusters.queries.replacing import Replacement, replacement
-from clusters.queries.restoring import EarlierView, earlier_data
 from clusters.queries.snapshot_places import (
     PlaceRow,
     is_on_one_machine,
@@ -71,6 +70,7 @@ from clusters.queries.tokens import (
     token_list,
     token_row,
 )
+from clusters.queries.undo import EarlierView, earlier_data
 from clusters.queries.wishes import Wish
 
 __all__ = [

@@ -4,6 +4,7 @@ import re
 import uuid
 
 from clusters.core.errors import Problem, SpecError
+from clusters.core.snapshots import Reason
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 
@@ -54,7 +55,12 @@ def _newest_snapshot(name: str) -> list[uuid.UUID]:
     named = named.order_by("-taken_at", "-pk")
     cluster = Cluster.objects.filter(name=name).first()
     own = named.filter(cluster_uuid=str(cluster.pk)) if cluster else named
-    found = list(own.values_list("pk", flat=True)[:1])
+    # Safety snapshots come last, or repeating a restore would undo it.
+    rows = own.values_list("pk", "manifest__reason")
+    found = [
+        pk
+        for pk, _ in sorted(rows, key=lambda row: row[1] == Reason.BEFORE_RESTORE)[:1]
+    ]
     if not found and (other := named.first()):
         text = say(
             "The cluster {name} has no snapshot yet. Snapshot {id} belongs to an "

@@ -37,6 +37,7 @@ class SurvivorView:
     is_host_usable: bool
     revision: int = 0
     goes_to: str = ""
+    is_damaged: bool = False
 
     @property
     def is_left(self) -> bool:
@@ -141,12 +142,14 @@ def _machine(host: Host) -> str:
 def _survivor(row: Member) -> SurvivorView:
     seen = getattr(row, "observation", None)
     facts = seen.facts if seen else {}
+    is_damaged = facts.get("cause") == "data_damaged"
     return SurvivorView(
         name=row.name,
         host=row.host.name,
         serves=bool(facts.get("serves")),
         answers=bool(facts.get("id")),
-        has_data=seen is None or seen.status != MemberStatus.LOST,
+        has_data=not is_damaged and (seen is None or seen.status != MemberStatus.LOST),
+        is_damaged=is_damaged,
         is_host_usable=_is_usable(row.host),
         revision=facts.get("revision", 0),
     )
@@ -183,7 +186,7 @@ def _request(
     }
     found: dict[str, Any] = {
         "reached": {"revision": reached.revision, "seen_at": reached.seen_at},
-        "gone": [m.name for m in members if not m.has_data],
+        "gone": [m.name for m in members if not m.has_data and not m.is_damaged],
         "places": {m.name: m.host for m in members},
     }
     if kept:

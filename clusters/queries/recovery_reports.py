@@ -12,7 +12,8 @@ from clusters.core.plan.restoring import DAYS_KEPT
 from clusters.core.reached import Reached
 from clusters.core.recovery_words import missing, saved
 from clusters.models import Cluster, Host, Operation
-from clusters.models.operation import Kind, State
+from clusters.models.operation import Kind
+from clusters.models.step import StepState
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
 
@@ -63,7 +64,8 @@ def recovery_report(name: str) -> RecoveryReport | None:
     done = Operation.objects.filter(
         cluster=cluster,
         kind=Kind.RECOVER,
-        state=State.SUCCEEDED,
+        steps__kind=StepKind.KEEP_DATA,
+        steps__state=StepState.SUCCEEDED,
         finished_at__gt=since,
     )
     last = done.order_by("-finished_at").first()
@@ -71,7 +73,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
     if last is None or last.finished_at is None or found is None:
         return None  # of an earlier version of the panel, which noted less
     step = last.steps.filter(kind=StepKind.RESCUE_DATA).first()
-    data = step.result if step else found
+    data = step.result if step and "snapshot" not in last.request else found
     now = {member.name: member.host.name for member in cluster.members.all()}
     moved = last.request.get("places", {})
     return RecoveryReport(
@@ -86,7 +88,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
             for name, host in found["places"].items()
             if name in moved and name in now
         ),
-        left=_left(cluster, found["gone"]),
+        left=_left(cluster, last),
         hands_off=cluster.hands_off,
     )
 
@@ -103,7 +105,11 @@ def lost_words(reached: Reached, revision: int) -> str:
     return translate(missing(count, reached.seen_at[:19].replace("T", " ")))
 
 
-def _left(cluster: Cluster, gone: list[str]) -> tuple[LeftData, ...]:
+def _left(cluster: Cluster, recovery: Operation) -> tuple[LeftData, ...]:
+    """The volumes that this recovery set aside, not those of other operations."""
+    gone = recovery.request["found"]["gone"]
+    planned = recovery.plan["spec"]["old_data"] if recovery.plan else ()
+    replaced = {old["volume"] for old in planned if not old["since"]}
     spec = cluster.to_spec()
     usable = Host.objects.filter(observation__status="usable")
     there = set(usable.values_list("name", flat=True))
@@ -119,4 +125,5 @@ def _left(cluster: Cluster, gone: list[str]) -> tuple[LeftData, ...]:
             else None,
         )
         for old in spec.old_data
+        if old.volume in replaced
     )

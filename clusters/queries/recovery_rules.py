@@ -23,9 +23,17 @@ class Left:
 
 
 def newest_snapshot(cluster: Cluster) -> Snapshot | None:
-    """What there is when no member has any data."""
+    """The latest copy of the data that the cluster last served.
+
+    After a restore that is the restored snapshot, or one taken since. Those in between
+    hold data that the user has discarded.
+    """
     rows = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    return rows.order_by("-taken_at", "-revision").first()
+    rows = rows.order_by("-taken_at", "-revision")
+    since = (row for row in rows if row.manifest["cluster_id"] == cluster.etcd_id)
+    return (
+        next(since, None) or rows.filter(key=cluster.snapshot).first() or rows.first()
+    )
 
 
 def recovery_problems(

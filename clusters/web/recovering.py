@@ -11,7 +11,7 @@ from clusters.actions.asking import authorise
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.texts import translate
 from clusters.web.answers import asker, page, status_of
-from clusters.web.restoring import refusal
+from clusters.web.restoring import choices, raises_revision, refusal
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -38,10 +38,11 @@ def _asked(request: HttpRequest, name: str) -> HttpResponse:
             confirm=written.get("confirm", "").strip(),
             accept=accept,
             hosts=hosts,
+            raise_revision=raises_revision(request),
         )
     except (SpecError, ConflictError) as error:
-        told = refusal(error, "confirm", "name", "hosts")
-        told |= {"accepted": accept, "hosts": hosts, "status": status_of(error)}
+        told = refusal(error, "confirm", "name", "hosts", "accept")
+        told |= {"hosts": hosts, "status": status_of(error)}
         return _form(request, queries.recovery(name, hosts), **told)
     return redirect("operation", operation_id=operation.pk)
 
@@ -62,9 +63,6 @@ def _form(
         "name": found.cluster,
         "recovery": found,
         "notes": beside | (notes or {}),
-        "blocks": [translate(p.text) for p in against if p not in hosts],
-        "warnings": [
-            (p.code, translate(p.text)) for p in found.problems if p.can_accept
-        ],
+        **choices(request, (p for p in found.problems if p not in hosts)),
     }
     return render(request, "snapshots/recover.html", context, status=status)

@@ -176,7 +176,12 @@ STEP_TITLES: Mapping[str, Words] = {
     StepKind.TAKE_SNAPSHOT: _("Copy what {name} holds"),
     StepKind.COPY_FIRST: _("Take a snapshot of {name} first"),
     StepKind.PROVE_SNAPSHOT: _("Test whether a snapshot of {name} can be restored"),
-    StepKind.RESCUE_DATA: _("Copy what is left of {name}"),
+    StepKind.PREPARE_RESTORE: _("Prepare the restore of {name}"),
+    StepKind.SAVE_EARLIER_DATA: _(
+        "Save the data of {name} from before the previous restore"
+    ),
+    StepKind.SAVE_RUNNING_DATA: _("Take a snapshot of a running member of {name}"),
+    StepKind.RESCUE_DATA: _("Save the data of the most advanced member of {name}"),
     StepKind.RESTORE_DATA: _("Restore the data of {name}"),
     StepKind.KEEP_DATA: _("Note the restored data of {name}"),
     StepKind.KEEP_OPTIONS: _("Note the new options of {name}"),
@@ -211,6 +216,8 @@ WARNINGS: Mapping[str, Words] = {
     "member_not_lost": _("a member whose data is not lost"),
     "breaks_quorum": _("that nobody can write meanwhile"),
     "can_return": _("that these members never come back"),
+    "exceeds_quota": _("a cluster that refuses writes"),
+    "disables_authentication": _("that authentication is turned off"),
     "from_snapshot": _("that writes since the snapshot are gone"),
     "login_untested": _("a login that nobody has tried"),
     "image_release_untold": _("an image whose tag does not tell its release"),

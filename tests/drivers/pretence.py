@@ -36,6 +36,7 @@ LOOKING = frozenset(
         "member_keys",
         "try_snapshot",
         "rescue",
+        "wal_position",
         "subnets",
         "network_subnet",
         "address_of",

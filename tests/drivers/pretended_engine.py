@@ -147,6 +147,10 @@ class Engine(Releases):
     ) -> dict[str, int]:
         return _told(restored(flags, copy), revision)
 
+    def wal_position(self, name: str) -> tuple[int, int] | None:
+        data = self.volumes[name].data
+        return (2 if data.formed else 1, data.revision) if data else None
+
     def rescue(self, name: str) -> dict[str, Any]:
         """What a member that does not run has in its volume."""
         volume = self.volumes.get(name)

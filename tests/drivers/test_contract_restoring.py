@@ -1,6 +1,5 @@
 """What every driver owes snapshots: data from one, whole or not at all, and a trial."""
 
-import hashlib
 from contextlib import suppress
 from dataclasses import replace
 
@@ -11,6 +10,7 @@ from clusters.core.flags import member_flags, start_flags
 from clusters.core.spec import HostKind
 from clusters.drivers.base import Rescuing, Restoring
 from clusters.drivers.restoring import ALONE
+from clusters.snapshots.reading import read_contents
 from tests.drivers.place import INSTALLATION, on_a_kind_of_host
 
 pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
@@ -112,7 +112,7 @@ def test_a_trial_tells_what_the_snapshot_holds_and_leaves_nothing(site, member, 
     assert told.compact_revision == max(hashed.compact_revision, 0)
     assert site.driver.find_volume(volume) is None
     if site.place.kind == HostKind.PROCESS:
-        assert not (site.place.folder / "trial").exists()
+        assert not any(site.place.folder.glob("trial*"))
 
 
 def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_path):
@@ -120,22 +120,21 @@ def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_p
     site = site_of(3)
     site.build()
     spec = site.spec
-    survivor, *others = spec.members
+    survivor = spec.members[0]
     revision = site.place.write(site.endpoint(survivor))
     for member in spec.members:
-        site.driver.stop_instance(site.id_of(member))
-    for member in others:
-        site.remove(member)
+        site.driver.remove_instance(site.id_of(member))  # kills it
     asked = Rescuing(
         volume=spec.volume(survivor),
         labels=site.labels,
         version=spec.version,
         image=site.place.image,
     )
-    with site.driver.rescued(asked, never) as rescued:
-        assert rescued.told.revision in {revision, revision - 1}
-        content = b"".join(rescued.pieces)
-    assert hashlib.sha256(content[:-32]).digest() == content[-32:]
+    position = site.driver.wal_position(asked)
+    assert position.term > 1
+    with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
+        assert (rescued.told or read_contents(rescued.database)).revision == revision
+    assert site.driver.wal_position(asked) == position
     volumes = site.driver.find_volumes(INSTALLATION)
     mine = [seen for seen in volumes if seen.belongs_to(INSTALLATION, spec.name)]
     assert {seen.name for seen in mine} == {spec.volume(m) for m in spec.members}

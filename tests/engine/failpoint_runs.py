@@ -64,6 +64,9 @@ BY_CHANGE = {
     StepKind.REMOVE_STRANGER: "align",
     StepKind.TAKE_SNAPSHOT: "snapshot",
     StepKind.PROVE_SNAPSHOT: "prove",
+    StepKind.PREPARE_RESTORE: "restore",
+    StepKind.SAVE_EARLIER_DATA: "undo",
+    StepKind.SAVE_RUNNING_DATA: "recover",
     StepKind.RESCUE_DATA: "recover",
     StepKind.RESTORE_DATA: "restore",
     StepKind.KEEP_DATA: "restore",
@@ -79,7 +82,7 @@ BY_CHANGE = {
     StepKind.MOVE_LEADER: "lead",
 }
 # They leave snapshots on the disk, which is not put back.
-WITH_FILES = {"snapshot", "prove", "recover", "restore", "upgrade", "downgrade"}
+WITH_FILES = {"snapshot", "prove", "recover", "restore", "undo", "upgrade", "downgrade"}
 REMOVALS = {
     StepKind.REMOVE_MEMBER,
     StepKind.REMOVE_VOLUME,
@@ -106,6 +109,9 @@ LOOKS_ONLY = {
     StepKind.FORGET_CLUSTER,
 }
 COPIES = {
+    StepKind.PREPARE_RESTORE,
+    StepKind.SAVE_EARLIER_DATA,
+    StepKind.SAVE_RUNNING_DATA,
     StepKind.PULL_IMAGE,
     StepKind.TAKE_SNAPSHOT,
     StepKind.COPY_FIRST,
@@ -128,6 +134,8 @@ NOTHING_LEFT = {
 # Until all members are written down as they are, a retry makes each anew once more; and
 # it begins with a copy of its own.
 MADE_ANEW = {
+    StepKind.SAVE_RUNNING_DATA,
+    StepKind.RESTORE_DATA,
     StepKind.KEEP_OPTIONS,
     StepKind.KEEP_VERSION,
     StepKind.COPY_FIRST,
@@ -295,7 +303,7 @@ class Runs:
                 self.world.remove(f"{name}-{member}-data")
             sweep.look_at_clusters()
             return actions.recover_cluster(ASKER, name, confirm=name)
-        if wanted in {"prove", "restore"}:
+        if wanted in {"prove", "restore", "undo"}:
             return self._use_snapshot(name, wanted)
         return self._ask(name, wanted)
 
@@ -305,7 +313,14 @@ class Runs:
         taken = Snapshot.objects.get(cluster_uuid=str(cluster.pk))
         if wanted == "prove":
             return actions.prove_snapshot(ASKER, taken.pk)
-        return actions.restore_in_place(ASKER, taken.pk, confirm=name)
+        restore = actions.restore_in_place(ASKER, taken.pk, confirm=name)
+        if wanted == "restore":
+            return restore
+        assert self.finish(restore).state == "succeeded"
+        cluster.refresh_from_db()
+        del cluster.earlier["snapshot"]  # so that only its volumes lead back
+        cluster.save(update_fields=["earlier"])
+        return actions.undo_restore(ASKER, name, confirm=name)
 
     def _ask(self, name, wanted):
         if wanted == "align":

@@ -129,7 +129,8 @@ def test_old_data_goes_with_its_days_and_waits_for_its_machine(away, finish):
 
 def test_a_recovery_that_fails_leaves_nothing_where_it_went(away, other_world, finish):
     before = other_world.things()
-    other_world.die_on_start("a-etcd2", ["panic: no"], times=1)
+    for name in ("a-etcd2", "a-etcd3"):
+        other_world.die_on_start(name, ["panic: no"], times=1)
     asked = actions.recover_cluster(ASKER, "a", confirm="a", accept=("from_snapshot",))
     assert finish(asked).state == "failed"
     assert other_world.things()["instances"] == before["instances"]
@@ -226,7 +227,7 @@ def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
     recover(finish, accept=())
     assert revision("a") == before
     assert queries.cluster_page("a").verdict.state == "healthy"
-    (saved,) = Snapshot.objects.all()
+    (saved,) = Snapshot.objects.filter(deleted_at=None)
     assert saved.manifest["member"] == "etcd1"
     assert list(PortLease.objects.values_list("host__name", flat=True)) == ["one"] * 6
     report = queries.recovery_report("a")

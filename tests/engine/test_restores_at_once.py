@@ -84,7 +84,7 @@ def test_a_recovery_that_a_script_sends_twice_is_done_once(cluster, world, finis
     assert refused(lambda: recover(ASKER)).startswith("(rest) started recover of a")
     assert finish(first).state == "succeeded"
     assert recover(script) == first
-    assert Snapshot.objects.count() == 1
+    assert Snapshot.objects.filter(deleted_at=None).count() == 1
 
 
 def test_without_one_of_its_hosts_nothing_is_begun(restore, world, finish):

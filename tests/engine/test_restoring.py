@@ -110,7 +110,7 @@ def test_a_cluster_goes_back_to_a_snapshot_and_returns(taken, world, finish):
     assert finish(actions.undo_restore(ASKER, "a", confirm="a")).state == "succeeded"
     assert revision("a") == taken.revision + 3
     again = Cluster.objects.get()
-    assert (again.etcd_id, again.token) == (before.etcd_id, before.token)
+    assert again.etcd_id not in {before.etcd_id, cluster.etcd_id}
     assert queries.cluster_page("a").verdict.state == "healthy"
     # And forth again: nothing is lost by going back.
     assert finish(actions.undo_restore(ASKER, "a", confirm="a")).state == "succeeded"
@@ -185,7 +185,7 @@ def test_the_last_of_three_gives_all_it_has(cluster, world, finish, is_restarted
     assert done.state == "succeeded", done
     assert revision("a") == before
     assert queries.cluster_page("a").verdict.state == "healthy"
-    (kept,) = Snapshot.objects.all()
+    (kept,) = Snapshot.objects.filter(deleted_at=None)
     assert Cluster.objects.get().snapshot == kept.key
     assert not kept.manifest["has_quorum"]
 

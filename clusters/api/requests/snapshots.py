@@ -86,8 +86,8 @@ class RestoreBody(StrictSerializer):
     )
     accept = Texts(
         default=(),
-        help_text="Codes of warnings about the new cluster to accept, such as "
-        "size_even.",
+        help_text="Codes of warnings to accept, such as `size_even`, or in place "
+        "`exceeds_quota` and `disables_authentication`.",
     )
     in_place = Flag(
         default=False,
@@ -114,9 +114,19 @@ class RestoreBody(StrictSerializer):
 
 
 class UndoBody(StrictSerializer):
-    """The word that makes sure."""
+    """The confirmation and the options of an undo."""
 
     confirm = Text(help_text="The cluster's name, as confirmation.")
+    raise_revision = Flag(
+        default=True,
+        help_text="Continue above every revision that was served, so that watches end "
+        "with an error. If false, restart all clients afterwards.",
+    )
+    accept = Texts(
+        default=(),
+        help_text="Codes of warnings to accept: `exceeds_quota`, "
+        "`disables_authentication`.",
+    )
 
 
 class RecoverBody(UndoBody):

@@ -197,7 +197,7 @@ class Restore(ApiView):
         asker = self.asker(idempotency_key(request))
         settings = body.new_cluster_settings()
         if how["in_place"]:
-            names = ("confirm", "raise_revision")
+            names = ("confirm", "raise_revision", "accept")
             chosen = {name: how[name] for name in names}
             return accepted(actions.restore_in_place(asker, snapshot_id, **chosen))
         chosen = {name: how[name] for name in ("hosts", "accept")}

@@ -6,9 +6,15 @@ from dataclasses import replace
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, on
 from clusters.core.plan.order import in_phases
-from clusters.core.plan.restoring import made_again, those_there
+from clusters.core.plan.restoring import (
+    commit_step,
+    restart_policy_steps,
+    start_phases,
+    those_there,
+)
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData
 from clusters.core.text import say
+from clusters.core.topology import quorum
 
 
 def data_as_before(
@@ -34,8 +40,8 @@ def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     there = [m for m in found if m.name in stopped]
     kept = [m for m in spec.about if _has_volume(spec, m, observed)]
     cause = say("the change is taken back")
-    back = {member.name for member in (*kept, *found)}
-    all_are = bool(stopped) and len(back) == len(spec.peers)
+    started = [member for member in kept if not member.is_stopped]
+    awaited = started if len(started) >= quorum(spec.size) else []
     dropped = [
         Step(
             kind=StepKind.REMOVE_OLD_DATA, target=old.volume, host=old.host, cause=cause
@@ -44,8 +50,14 @@ def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         if not old.since
     ]
     gone = [on(member, StepKind.REMOVE_MEMBER, cause) for member in there]
-    again = made_again(spec, kept, all_serve=all_are)
-    return in_phases((gone, *again, dropped))
+    waits = [on(m, StepKind.AWAIT_MEMBER, say("it must serve again")) for m in awaited]
+    policies = restart_policy_steps(spec, kept)
+    return in_phases((gone, *start_phases(kept), policies, dropped, waits))
+
+
+def plan_keep_restored(spec: ClusterSpec) -> Plan:
+    """In place of a rollback, once the restored members may have served."""
+    return in_phases(([commit_step(spec)], restart_policy_steps(spec, spec.voters)))
 
 
 def _has_volume(

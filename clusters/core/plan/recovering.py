@@ -10,7 +10,7 @@ from typing import Any
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
-from clusters.core.plan.restoring import plan_restore, restored, set_aside
+from clusters.core.plan.restoring import restore_phases, restored, set_aside
 from clusters.core.snapshots import OWN
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
@@ -29,28 +29,19 @@ def recovered(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     members = (replace(m, **places.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)
-    then = restored(moved, {"snapshot": OWN, **request, "raise_revision": True})
+    then = restored(moved, {"snapshot": OWN, **request})
     # The hosts that are away are asked once more before their data is given up.
     return replace(then, old_data=set_aside(spec, then))
 
 
 def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """First the data that is left is safe; nothing else is touched before."""
-    rescue = Step(
-        kind=StepKind.RESCUE_DATA,
-        target=spec.name,
-        cause=say("most members are gone, and the others have all that is left"),
-    )
+    """A restore, after a check of the hosts that members move to."""
     cause = say("members whose host is away go there")
     checks = [
         Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
         for host in _new_hosts(spec)
     ]
-    rescues = [rescue] if spec.snapshot == OWN else []
-    first = in_phases((checks, rescues))
-    needs = tuple(step.key for step in rescues or checks)
-    restore = plan_restore(spec, observed)
-    return (*first, *(replace(step, needs=step.needs or needs) for step in restore))
+    return in_phases((checks, *restore_phases(spec, observed)))
 
 
 def _new_hosts(spec: ClusterSpec) -> tuple[str, ...]:

@@ -1,22 +1,25 @@
-"""Let a cluster go on with other data: that of a snapshot, or what it had before.
-
-Its old data is only set aside, so that one can return to it.
-"""
+"""Plan a restore in place. An undo is a restore of the snapshot that one has saved."""
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.labels import spec_hash
 from clusters.core.names import volume_name
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, on
+from clusters.core.plan.definition import sized
 from clusters.core.plan.joining import image_steps
 from clusters.core.plan.order import in_phases, in_turn
+from clusters.core.plan.writes import verify_writes
+from clusters.core.snapshots import OWN
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
-from clusters.core.text import say
+from clusters.core.text import Text, say
 
 # As long as one can still go back to what the cluster had before a restore.
 DAYS_KEPT = 7
+# In place of a snapshot's key: the volumes that the previous restore kept without one.
+EARLIER = "earlier"
 
 
 def with_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
@@ -37,20 +40,19 @@ def plan_proof(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def restored(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition with new data in new volumes, or with that of an `earlier` one.
+    """The definition with new data in new volumes.
 
-    All identities are new, so that no member of before can join by mistake.
+    All identities are new, so that no old member can join by mistake. An undo that an
+    older panel enqueued has only `earlier`.
     """
-    if earlier := request.get("earlier"):
-        return _returned(spec, ClusterSpec.from_json(earlier))
-    mark = request["mark"]
+    mark = request.get("mark") or spec_hash({"token": spec.token})[:6]
     members = (_with_volume(spec, member, mark) for member in spec.members)
     return replace(
-        spec,
-        members=tuple(members),
+        sized(replace(spec, members=tuple(members))),
         token=f"{spec.name}-{mark}",
-        snapshot=request["snapshot"],
-        raises_revision=request["raise_revision"],
+        snapshot=request.get("snapshot", EARLIER),
+        raises_revision=request.get("raise_revision", True),
+        saves_earlier=bool(request.get("earlier")),
     )
 
 
@@ -65,25 +67,6 @@ def _with_volume(spec: ClusterSpec, member: MemberSpec, mark: str) -> MemberSpec
         initial_cluster="",
         counts=True,
         is_stopped=False,
-    )
-
-
-def _returned(spec: ClusterSpec, earlier: ClusterSpec) -> ClusterSpec:
-    """What decides whose data it is comes back; all that was changed since stays."""
-    before = {member.name: member for member in earlier.members}
-    members = (
-        replace(
-            member,
-            role=before[member.name].role,
-            etcd_id=before[member.name].etcd_id,
-            volume=earlier.volume(before[member.name]),
-            initial_cluster=before[member.name].initial_cluster,
-            is_stopped=False,
-        )
-        for member in spec.members
-    )
-    return replace(
-        spec, members=tuple(members), token=earlier.token, snapshot=earlier.snapshot
     )
 
 
@@ -104,24 +87,53 @@ def set_aside(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, ...]:
 
 
 def plan_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """The old members serve until all of the new data is there."""
-    kept = {old.volume for old in spec.old_data}
-    images = [s for host in spec.hosts for s in image_steps(spec, host, observed)]
-    new = [member for member in spec.voters if spec.volume(member) not in kept]
+    return in_phases(restore_phases(spec, observed))
+
+
+def restore_phases(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> Iterator[list[Step]]:
+    """The old members serve until the new volumes are ready, unless those are to be
+    made from their data."""
+    yield [step for host in spec.hosts for step in image_steps(spec, host, observed)]
+    cause = say("everything is checked before the first change")
+    yield [_on_cluster(spec, StepKind.PREPARE_RESTORE, cause)]
+    if spec.saves_earlier:
+        cause = say("the previous restore kept volumes, but no snapshot")
+        yield [_on_cluster(spec, StepKind.SAVE_EARLIER_DATA, cause)]
+    yield from _networks(spec, observed)
     cause = say("it holds the data of the snapshot")
-    restores = [on(member, StepKind.RESTORE_DATA, cause) for member in new]
-    note = Step(
-        kind=StepKind.KEEP_DATA,
-        target=spec.name,
-        cause=say("the old data is kept for {days} days", days=DAYS_KEPT),
-    )
-    there = those_there(spec, observed)
-    # All at once and not in good order: the last one would wait for a new leader.
-    cause = say("it goes on with other data")
-    away = [on(member, StepKind.REMOVE_MEMBER, cause) for member in there]
-    networks = _networks(spec, observed)
-    again = made_again(spec, spec.voters)
-    return in_phases((images, *networks, restores, away, *again, [note]))
+    restores = [on(member, StepKind.RESTORE_DATA, cause) for member in spec.voters]
+    saving = _stop_and_save(spec, observed)
+    yield from (*saving, restores) if spec.snapshot == OWN else (restores, *saving)
+    yield from start_phases(spec.voters)
+    yield [_on_cluster(spec, StepKind.AWAIT_HEALTH, say("all members must serve"))]
+    yield [commit_step(spec)]
+    yield restart_policy_steps(spec, spec.voters)
+    yield [verify_writes(spec)]
+
+
+def _stop_and_save(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> Iterator[list[Step]]:
+    cause = say("a running member may have data that no volume has")
+    yield [_on_cluster(spec, StepKind.SAVE_RUNNING_DATA, cause)]
+    # Killed all at once: their WALs are synced, and a graceful shutdown would wait for
+    # a new leader and for open watches.
+    cause = say("writes must stop before the data is saved")
+    yield [on(m, StepKind.REMOVE_MEMBER, cause) for m in those_there(spec, observed)]
+    cause = say("the most advanced member has every write that is left")
+    yield [_on_cluster(spec, StepKind.RESCUE_DATA, cause)]
+
+
+def commit_step(spec: ClusterSpec) -> Step:
+    """Store the definition with the restored volumes."""
+    cause = say("the old data is kept for {days} days", days=DAYS_KEPT)
+    return _on_cluster(spec, StepKind.KEEP_DATA, cause)
+
+
+def _on_cluster(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
+    return Step(kind=kind, target=spec.name, cause=cause)
 
 
 def _networks(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[list[Step]]:
@@ -149,16 +161,17 @@ def those_there(spec: ClusterSpec, observed: ObservedCluster) -> list[MemberSpec
     ]
 
 
-def made_again(
-    spec: ClusterSpec, members: Collection[MemberSpec], *, all_serve: bool = True
-) -> Iterator[list[Step]]:
-    """Members with the data that is there for them, in phases."""
+def start_phases(members: Collection[MemberSpec]) -> Iterator[list[Step]]:
+    """Create members on existing volumes; start those that no user has stopped."""
     cause = say("does not exist yet")
     yield [on(member, StepKind.CREATE_MEMBER, cause) for member in members]
-    yield [on(member, StepKind.START_MEMBER, say("not started")) for member in members]
-    if all_serve:
-        cause = say("all members must serve")
-        yield [Step(kind=StepKind.AWAIT_HEALTH, target=spec.name, cause=cause)]
-    if spec.in_containers:
-        cause = say("restarts automatically once the cluster serves")
-        yield [on(member, StepKind.SET_RESTART_POLICY, cause) for member in members]
+    cause = say("not started")
+    yield [on(m, StepKind.START_MEMBER, cause) for m in members if not m.is_stopped]
+
+
+def restart_policy_steps(
+    spec: ClusterSpec, members: Collection[MemberSpec]
+) -> list[Step]:
+    cause = say("restarts automatically once the cluster serves")
+    containers = members if spec.in_containers else ()
+    return [on(member, StepKind.SET_RESTART_POLICY, cause) for member in containers]

@@ -1,9 +1,12 @@
 """Files for containers, as the archives in which an engine takes them."""
 
 import io
+import re
+import shutil
 import tarfile
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
+from typing import IO
 
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
@@ -71,11 +74,25 @@ def streamed(name: str, file: Path, progress: Progress, stop: Stop) -> Iterator[
 
 def content(packed: Iterable[bytes]) -> Iterator[bytes]:
     """That of the one file in an archive, which is never whole in memory."""
-    with tarfile.open(fileobj=_Stream(packed), mode="r|") as archive:
+    with tarfile.open(fileobj=_Stream(packed), mode="r|", bufsize=_PIECE) as archive:
         entry = archive.next()
         file = archive.extractfile(entry) if entry else None
         while file is not None and (piece := file.read(_PIECE)):
             yield piece
+
+
+def extract_last(packed: Iterable[bytes], names: re.Pattern[str], to: IO[bytes]) -> str:
+    """Extract the matching file whose name sorts last; that name, or "" if none."""
+    last = ""
+    with tarfile.open(fileobj=_Stream(packed), mode="r|", bufsize=_PIECE) as archive:
+        for entry in archive:
+            name = PurePosixPath(entry.name).name
+            is_later = entry.isfile() and names.fullmatch(name) and name > last
+            if is_later and (file := archive.extractfile(entry)):
+                last = name
+                to.truncate(to.seek(0))
+                shutil.copyfileobj(file, to, _PIECE)
+    return last
 
 
 class _Stream(io.RawIOBase):
@@ -83,7 +100,7 @@ class _Stream(io.RawIOBase):
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
         self._pieces = iter(pieces)
-        self._rest = b""
+        self._rest = bytearray()
 
     def read(self, size: int = -1) -> bytes:
         while size < 0 or len(self._rest) < size:
@@ -91,7 +108,8 @@ class _Stream(io.RawIOBase):
             if not piece:
                 size = len(self._rest)
             self._rest += piece
-        read, self._rest = self._rest[:size], self._rest[size:]
+        read = bytes(self._rest[:size])
+        del self._rest[:size]
         return read
 
 

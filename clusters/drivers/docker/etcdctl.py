@@ -3,6 +3,8 @@
 import json
 from typing import Any
 
+import docker.errors
+
 from clusters.core.errors import BackendError
 from clusters.core.login import Login
 from clusters.core.text import quote, say
@@ -36,6 +38,14 @@ class Etcdctl:
         if code and (shut := refusal(said, self._login)):
             raise shut
         return code, said
+
+    def gets_answer(self) -> bool:
+        """Whether the member answers at all, if only to ask for credentials."""
+        try:
+            code, said = self._run(("endpoint", "status"))
+        except docker.errors.APIError:  # its container has exited
+            return False
+        return not code or is_wanted(said)
 
     def told(self, *command: str) -> Any:
         """What it answers, which is JSON in its last line."""

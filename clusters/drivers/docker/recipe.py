@@ -17,7 +17,7 @@ from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import quote, say
 from clusters.drivers.base import Launch, Rescuing, Restoring, Service
 from clusters.drivers.docker import archives
-from clusters.drivers.restoring import ALONE, FORGET_OTHERS, NO_QUOTA
+from clusters.drivers.restoring import ALONE, FAST_ELECTION, FORGET_OTHERS, NO_QUOTA
 
 # Where a container that restores finds the snapshot: not where it puts the data.
 SNAPSHOTS, SNAPSHOT = "/snapshot", "snapshot.db"
@@ -144,7 +144,7 @@ def holder(asked: Rescuing, volume: str) -> dict[str, Any]:
     return _apart(asked.image, [ETCD, "--version"], _data(volume, asked.labels))
 
 
-_ALONE = [ETCD, f"--data-dir={DATA_DIR}", NO_QUOTA, *ALONE]
+_ALONE = [ETCD, f"--data-dir={DATA_DIR}", NO_QUOTA, *FAST_ELECTION, *ALONE]
 
 
 def _apart(image: str, command: list[str], *mounts: dict[str, Any]) -> dict[str, Any]:

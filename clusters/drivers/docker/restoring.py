@@ -3,14 +3,22 @@ tried by a member that has no network."""
 
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any
+from pathlib import Path
+from tempfile import NamedTemporaryFile, TemporaryFile
+from typing import IO, Any
 
 import docker.errors
 
 from clusters.core.container import DATA_DIR
+from clusters.core.diagnosis import LINES_TO_READ
+from clusters.core.releases import known_version
+from clusters.core.revisions import FIRST_ETCDUTL
+from clusters.disk import refusals_told
 from clusters.drivers.base import (
+    STOP_SECONDS,
+    WRITTEN,
     Progress,
     Rescued,
     Rescuing,
@@ -23,15 +31,18 @@ from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.etcdctl import Etcdctl
 from clusters.drivers.docker.looking import Looking
 from clusters.drivers.restoring import (
+    DATABASE,
     START_SECONDS,
+    copy_did_not_start,
     cut_off,
     login_of_its_time,
     not_restored,
     silent_trial,
+    wal_errors,
 )
+from clusters.etcd import wal
 
 _LOOK_SECONDS = 0.1
-_LINES = 20
 
 
 class Restoration(Looking):
@@ -65,13 +76,33 @@ class Restoration(Looking):
                 client.start(made)
                 etcdctl = Etcdctl(client, made, self.login)
                 with login_of_its_time():
-                    _await_service(client, made, etcdctl, stop)
+                    if not (
+                        _becomes_ready(client, made, stop) and _takes_writes(etcdctl)
+                    ):
+                        raise silent_trial()
                     return _asked(etcdctl, revision)
             finally:
                 _remove(client, name, asked.volume)
 
+    def etcdutl_versions(self) -> tuple[str, ...]:
+        versions = ((text, known_version(text)) for text in self.facts().versions)
+        return tuple(text for text, v in versions if v and v >= FIRST_ETCDUTL)
+
+    def wal_position(self, asked: Rescuing) -> wal.Position | None:
+        copy = f"{asked.volume}-rescue"
+        names = _rescuers(copy)
+        with self._engine.asking() as client:
+            _remove_all(client, names, copy)
+            holder = _create(client, recipe.holder(asked, asked.volume), names[0])
+            try:
+                with wal_errors(), TemporaryFile() as segment:
+                    name = _download_segment(client, holder, segment)
+                    return wal.last_position(name, segment) if name else None
+            finally:
+                _remove(client, holder)
+
     @contextmanager
-    def rescued(self, asked: Rescuing, stop: Stop) -> Iterator[Rescued]:
+    def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:
         """The copy passes through the panel, for engines copy no volumes."""
         copy = f"{asked.volume}-rescue"
         names = _rescuers(copy)
@@ -80,20 +111,48 @@ class Restoration(Looking):
             try:
                 client.create_volume(copy, labels=dict(asked.labels))
                 old = _create(client, recipe.holder(asked, asked.volume), names[0])
-                new = _create(client, recipe.holder(asked, copy), names[1])
-                pieces, _ = client.get_archive(old, f"{DATA_DIR}/member")
-                client.put_archive(new, DATA_DIR, pieces)
                 made = _create(client, recipe.survivor(asked, copy), names[2])
+                _copy_committed(client, old, made, stop)
                 client.start(made)
-                etcdctl = Etcdctl(client, made, self.login)
-                _await_service(client, made, etcdctl, stop)
-                told = _asked(etcdctl, 0)
-                file = f"{DATA_DIR}/{recipe.SNAPSHOT}"
-                etcdctl.told("snapshot", "save", file)
-                pieces, _ = client.get_archive(made, file)
-                yield Rescued(told=told, pieces=archives.content(pieces))
+                if not _becomes_ready(client, made, stop):
+                    raise copy_did_not_start(_log(client, made))
+                client.end(made, STOP_SECONDS)  # flushes the database
+                pieces, _ = client.get_archive(made, f"{DATA_DIR}/{DATABASE}")
+                _download(pieces, scratch)
             finally:
                 _remove_all(client, names, copy)
+        yield Rescued(database=scratch)
+
+
+def _download(archive: Iterable[bytes], target: Path) -> None:
+    """A full local disk is reported as such, not as a failure of the engine."""
+    with refusals_told(target.parent):
+        file = target.open("wb")
+    with file:
+        for piece in archives.content(archive):
+            with refusals_told(target.parent):
+                file.write(piece)
+                file.flush()
+
+
+def _copy_committed(client: Client, source: str, target: str, stop: Stop) -> None:
+    """Copy a data directory, and commit all WAL entries in the copy."""
+    pieces, _ = client.get_archive(source, f"{DATA_DIR}/member")
+    client.put_archive(target, DATA_DIR, pieces)
+    with wal_errors(), NamedTemporaryFile() as segment:
+        name = _download_segment(client, source, segment)
+        wal.commit_all(name, segment)
+        packed = archives.streamed(name, Path(segment.name), lambda _: None, stop)
+        client.put_archive(target, f"{DATA_DIR}/{WRITTEN}", packed)
+
+
+def _download_segment(client: Client, container: str, file: IO[bytes]) -> str:
+    """Write the newest WAL segment to the file; its name, or "" if there is none."""
+    try:
+        pieces, _ = client.get_archive(container, f"{DATA_DIR}/{WRITTEN}")
+    except docker.errors.NotFound:
+        return ""
+    return archives.extract_last(pieces, wal.SEGMENT, file)
 
 
 def remove_work(client: Client, volume: str) -> bool:
@@ -109,6 +168,7 @@ def remove_work(client: Client, volume: str) -> bool:
 
 
 def _rescuers(copy: str) -> tuple[str, ...]:
+    """Container names; only earlier versions of the panel created `-to`."""
     return (f"{copy}-from", f"{copy}-to", f"{copy}-member")
 
 
@@ -140,27 +200,40 @@ def _await_end(client: Client, made: str, stop: Stop) -> None:
             raise cut_off()
         threading.Event().wait(_LOOK_SECONDS)
     if state["ExitCode"]:
-        said = client.logs(made, tail=_LINES).decode(errors="replace")
-        raise not_restored(said.splitlines())
+        raise not_restored(_log(client, made))
 
 
-def _await_service(client: Client, made: str, etcdctl: Etcdctl, stop: Stop) -> None:
-    """Until it stores something new, as data that was restored in part never does."""
+def _log(client: Client, container: str) -> list[str]:
+    said: bytes = client.logs(container, tail=LINES_TO_READ)
+    return said.decode(errors="replace").splitlines()
+
+
+def _becomes_ready(client: Client, made: str, stop: Stop) -> bool:
+    """etcd answers clients only after it has applied its WAL and elected a leader."""
     ends = time.monotonic() + START_SECONDS
-    while etcdctl.run("lease", "grant", "1")[0]:
+    while not Etcdctl(client, made, None).gets_answer():
         if stop():
             raise cut_off()
         is_over = not client.inspect_container(made)["State"]["Running"]
         if is_over or time.monotonic() > ends:
-            raise silent_trial()
+            return False
         threading.Event().wait(_LOOK_SECONDS)
+    return True
+
+
+def _takes_writes(etcdctl: Etcdctl) -> bool:
+    """Partly restored data never does. Alarms stored in the snapshot would refuse the
+    write too, so they are disarmed first."""
+    etcdctl.run("alarm", "disarm")
+    return not etcdctl.run("lease", "grant", "1")[0]
 
 
 def _asked(etcdctl: Etcdctl, revision: int) -> Restored:
-    """At a revision; 0: at the last."""
     whole = ("get", "", "--from-key", "--keys-only", "--limit=1", f"--rev={revision}")
     counted = etcdctl.told(*whole)
-    hashed = etcdctl.told("endpoint", "hashkv", f"--rev={revision}")
+    # Before 3.5.10, etcd hashes a compacted latest revision only if asked for 0.
+    at = 0 if counted["header"]["revision"] == revision else revision
+    hashed = etcdctl.told("endpoint", "hashkv", f"--rev={at}")
     known = hashed[0]["HashKV"]
     return Restored(
         revision=counted["header"]["revision"],

@@ -8,11 +8,13 @@ again. What only engines of containers have is not here (see uncontained.py).
 import os
 import secrets
 import shutil
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+from clusters.core.diagnosis import LINES_TO_READ
 from clusters.core.errors import BackendError
 from clusters.core.images import image_version
 from clusters.core.instance_config import InstanceConfig
@@ -41,7 +43,7 @@ from clusters.drivers.base import (
     Stop,
 )
 from clusters.drivers.ports import taken_ports
-from clusters.drivers.process import control, restoring
+from clusters.drivers.process import control, data_directory, restoring
 from clusters.drivers.process.binaries import Binary, find_binaries, searched
 from clusters.drivers.process.config import config_of
 from clusters.drivers.process.folders import Folders
@@ -56,8 +58,15 @@ from clusters.drivers.process.moved import (
 )
 from clusters.drivers.process.releases import Releases
 from clusters.drivers.process.unsupported import Uncontained, no_name_servers
-from clusters.drivers.restoring import FORGET_OTHERS, login_of_its_time
+from clusters.drivers.restoring import (
+    DATABASE,
+    FORGET_OTHERS,
+    copy_did_not_start,
+    login_of_its_time,
+    silent_trial,
+)
 from clusters.etcd.peers import await_peer_answer
+from clusters.etcd.wal import Position
 
 # Nothing named ETCD_ or LISTEN_: etcd refuses a variable that a flag shadows.
 _PASSED_ON = (
@@ -223,33 +232,37 @@ class ProcessDriver(Uncontained, Asking):
         def fill(data: Path) -> None:
             restoring.restore(tool, asked, data, lambda _: None, stop)
 
-        with (
-            refusals_told(self._root),
-            login_of_its_time(),
-            self._alone(binary, fill, stop) as endpoint,
-        ):
+        folder = self._trial_folder(asked.labels)
+        member = restoring.alone(folder, binary.path, fill, _environment())
+        with refusals_told(self._root), login_of_its_time(), member as endpoint:
+            if not restoring.becomes_ready(endpoint, folder, stop):
+                raise silent_trial()
             return restoring.told_by(endpoint, self.login, revision)
 
+    def etcdutl_versions(self) -> tuple[str, ...]:
+        return tuple(str(b.version) for b in restoring.with_tool(self._binaries()))
+
+    def wal_position(self, asked: Rescuing) -> Position | None:
+        with refusals_told(self._root):
+            return data_directory.wal_position(self._volumes.path(asked.volume) / DATA)
+
     @contextmanager
-    def rescued(self, asked: Rescuing, stop: Stop) -> Iterator[Rescued]:
+    def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002 (the copy is local)
         data = self._volumes.path(asked.volume) / DATA
-        binary = self._binary_of(asked.version)
+        etcd = self._binary_of(asked.version).path
+        folder = self._trial_folder(asked.labels)
+        fill = partial(data_directory.copy_committed, data)
+        member = restoring.alone(folder, etcd, fill, _environment(), FORGET_OTHERS)
+        with refusals_told(self._root), member as endpoint:
+            if not restoring.becomes_ready(endpoint, folder, stop):
+                raise copy_did_not_start(last_lines(folder, LINES_TO_READ))
+            with control.ended(folder, STOP_SECONDS):
+                """A graceful shutdown flushes the database."""
+            yield Rescued(database=folder / DATA / DATABASE)
 
-        def fill(copy: Path) -> None:
-            shutil.copytree(data, copy, dirs_exist_ok=True)
-
-        with (
-            refusals_told(self._root),
-            self._alone(binary, fill, stop, FORGET_OTHERS) as endpoint,
-        ):
-            told = restoring.told_by(endpoint, self.login)
-            yield Rescued(told=told, pieces=self.snapshots(endpoint).copy(stop))
-
-    def _alone(
-        self, binary: Binary, fill: Callable[[Path], None], stop: Stop, *flags: str
-    ) -> AbstractContextManager[str]:
-        place = self._root / "trial"
-        return restoring.alone(place, binary.path, fill, _environment(), stop, *flags)
+    def _trial_folder(self, labels: Mapping[str, str]) -> Path:
+        """One for each cluster, which runs one operation at a time."""
+        return self._root / f"trial-{labels[f'{LABEL}.cluster']}"
 
     def remove_volume(self, name: str) -> None:
         users = [n for n, c in self._instances.cards() if c.get("volume") == name]

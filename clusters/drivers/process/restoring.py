@@ -5,9 +5,10 @@ import os
 import shutil
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusters.core.errors import BackendError
@@ -20,6 +21,8 @@ from clusters.drivers.process import control
 from clusters.drivers.process.binaries import Binary
 from clusters.drivers.restoring import (
     ALONE,
+    DATABASE,
+    FAST_ELECTION,
     NO_QUOTA,
     START_SECONDS,
     TOOL,
@@ -28,17 +31,21 @@ from clusters.drivers.restoring import (
     silent_trial,
 )
 from clusters.etcd.client import probe
+from clusters.etcd.membership import EtcdMembership
 from clusters.etcd.snapshots import EtcdSnapshots, takes_writes
 
-_DATABASE = "member/snap/db"
 _LOOK_SECONDS = 0.05
 _PROBE_SECONDS = 1.0
 
 
+def with_tool(binaries: Sequence[Binary]) -> list[Binary]:
+    """Those that have etcdutl in the same directory."""
+    return [b for b in binaries if os.access(b.path.with_name(TOOL), os.X_OK)]
+
+
 def tool_of(binaries: Sequence[Binary]) -> Path:
     """The newest one: it restores for members of each release."""
-    beside = (binary.path.with_name(TOOL) for binary in binaries)
-    found = next((path for path in beside if os.access(path, os.X_OK)), None)
+    found = next((b.path.with_name(TOOL) for b in with_tool(binaries)), None)
     if found is None:
         raise BackendError(
             say("There is no etcdutl beside any etcd of this machine."),
@@ -100,7 +107,7 @@ def _ended(process: subprocess.Popen[bytes]) -> bool:
 
 def _written(target: Path, total: int) -> dict[str, int | str]:
     try:
-        current = (target / _DATABASE).stat().st_size
+        current = (target / DATABASE).stat().st_size
     except OSError:
         current = 0
     return {"current": min(current, total), "total": total, "unit": "bytes"}
@@ -112,7 +119,6 @@ def alone(
     etcd: Path,
     fill: Callable[[Path], None],
     environment: dict[str, str],
-    stop: Stop,
     *flags: str,
 ) -> Iterator[str]:
     """A member that runs for a moment on data made by `fill`; where it answers.
@@ -132,10 +138,9 @@ def alone(
             f"--advertise-client-urls=http://{client}",
             f"--listen-peer-urls=http://{LOOPBACK}:{free_port()}",
             *(flag for flag in ALONE if "initial" in flag),
-            *("--initial-cluster-state=existing", *flags),
+            *("--initial-cluster-state=existing", *FAST_ELECTION, *flags),
         ]
         control.start(folder, argv, environment)
-        _await(client, folder, stop)
         yield client
     finally:
         _clear(folder)
@@ -147,17 +152,25 @@ def _clear(folder: Path) -> None:
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def _await(endpoint: str, folder: Path, stop: Stop) -> None:
+def becomes_ready(endpoint: str, folder: Path, stop: Stop) -> bool:
+    """etcd answers clients only after it has applied its WAL and elected a leader."""
     ends = time.monotonic() + START_SECONDS
-    while not probe(endpoint, _PROBE_SECONDS).serves:
+    while not probe(endpoint, _PROBE_SECONDS).reachable:
         if stop():
             raise cut_off()
         if control.look(folder).process is None or time.monotonic() > ends:
-            raise silent_trial()
+            return False
+        threading.Event().wait(_LOOK_SECONDS)
+    return True
 
 
 def told_by(endpoint: str, login: Login | None, revision: int = 0) -> Restored:
     """What it holds at a revision; without one, at its last."""
+    # Alarms are stored in the database, and would refuse the test write.
+    members = EtcdMembership(endpoint, login)
+    with suppress(BackendError):  # the write reports what is wrong
+        for member_id in members.alarmed():
+            members.disarm(member_id)
     if not takes_writes(endpoint, login):
         raise silent_trial()
     calls, said = EtcdSnapshots(endpoint, login), probe(endpoint, _PROBE_SECONDS, login)

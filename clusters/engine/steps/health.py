@@ -33,6 +33,7 @@ from clusters.etcd.open_doors import ask_peer_port
 
 PROBE_TIMEOUT = 1.0
 PEER_SECONDS = 0.5
+_ETCD_ERRORS = range(1, 126)
 _DOWN = (RunState.EXITED, RunState.RESTARTING)
 WAITS_FOR_QUORUM = (StepKind.AWAIT_HEALTH, StepKind.AWAIT_MEMBER)
 
@@ -57,10 +58,22 @@ class AwaitHealth(Handler):
         return Gathering(reports=reports, ended=tuple(ended))
 
     def judge(self, job: Job, seen: Gathering) -> Outcome | None:
-        if seen.ended:
-            first = seen.ended[0]
-            return exited(job, first.name, first)
-        return formation(job.spec, seen.reports)
+        for ended in seen.ended:
+            if not _gets_restart(job, ended):
+                return exited(job, ended.name, ended)
+        return None if seen.ended else formation(job.spec, seen.reports)
+
+    def act(self, job: Job, seen: Gathering) -> None:
+        for ended in seen.ended:
+            job.made[ended.name] = "restarted"
+            host = job.spec.member(ended.member).host
+            job.tools.drivers[host].start_instance(ended.id)
+
+
+def _gets_restart(job: Job, ended: InstanceSeen) -> bool:
+    """A restored member is started once more if a signal or a reboot stopped it."""
+    was_stopped = ended.exit_code not in _ETCD_ERRORS
+    return job.formed and job.owns(ended) and was_stopped and ended.name not in job.made
 
 
 class AwaitMember(Handler):

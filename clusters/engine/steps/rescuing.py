@@ -1,147 +1,186 @@
-"""The step that saves what is left of a cluster that has lost its majority."""
+"""Steps that save the data which a restore or a recovery replaces."""
 
-from collections.abc import Sequence
-from contextlib import AbstractContextManager
+import json
 from dataclasses import replace
-from datetime import UTC, datetime
 
-from clusters.core.errors import BackendError
+from django.utils import timezone
+
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.core.outcome import Done, Failed, Outcome
-from clusters.core.snapshots import Copy, Manifest, in_words, like
-from clusters.core.spec import MemberSpec
-from clusters.core.text import say
-from clusters.drivers.base import Rescued, Rescuing, Restored
+from clusters.core.plan import StepKind
+from clusters.core.plan.restoring import DAYS_KEPT, EARLIER
+from clusters.core.snapshots import OWN, Manifest, Reason, in_words
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import Text, say
+from clusters.core.topology import quorum
 from clusters.engine.job import Job
-from clusters.engine.steps.logins import NO_QUORUM, shut_out
+from clusters.engine.offline_snapshots import NOTHING_LEFT, save_most_advanced
+from clusters.engine.restore_state import refuse_with_quorum, saved_by, with_old_members
+from clusters.engine.steps.base import Handler
 from clusters.engine.steps.snapshots import Sight, TakeSnapshot
-from clusters.models import Cluster
+from clusters.models import Cluster, Snapshot
+
+# The key in `Job.made` for the reason why no snapshot could be taken.
+_SKIPPED = "skipped"
 
 
-class RescueData(TakeSnapshot):
-    """All that surviving members have is in the panel's folder.
+class SaveRunningData(TakeSnapshot):
+    """Take a snapshot of a member that still runs, before it is stopped.
 
-    One that has run on since then answers, and is copied as it is. One that was
-    restarted waits in vain for the others: a copy of its data is read.
+    Its volume may be gone, damaged or on an unreachable host. Without a quorum it would
+    not answer again after a restart.
     """
 
     def look(self, job: Job) -> Sight:
-        seen = super().look(_as_it_is(job))
-        return replace(seen, source=None) if _is_locked(job, seen) else seen
+        return super().look(with_old_members(job))
 
     def judge(self, job: Job, seen: Sight) -> Outcome | None:
         if seen.taken is not None:
             return _saved(seen.taken)
-        if seen.source is not None:
-            return super().judge(job, seen)
-        return None if _survivors(_as_it_is(job)) else _nothing_left(job)
+        if job.spec.snapshot != OWN and _majority_has_volumes(job):
+            return Done(message=say("not needed: most members have their volumes"))
+        try:
+            outcome = super().judge(job, seen)
+        except BackendError as error:  # a login needs a quorum
+            _skip(job, error.text)
+        else:
+            if isinstance(outcome, Failed):
+                _skip(job, outcome.why)
+        why = _skipped(job)
+        return Done(message=say("skipped: {why}", why=why)) if why else None
 
     def act(self, job: Job, seen: Sight) -> None:
-        now = _as_it_is(job)
-        if seen.source is not None:
-            super().act(now, seen)
+        try:
+            super().act(with_old_members(job), seen)
+        except Unavailable:
+            raise
+        except BackendError as error:
+            _skip(job, error.text)
+
+
+class _SaveVolumes(Handler):
+    """A step that takes a snapshot from volumes."""
+
+    def look(self, job: Job) -> Manifest | None:
+        return job.tools.shelf.taken_by(_tagged(job).operation, job.spec.name)
+
+    def judge(self, job: Job, seen: Manifest | None) -> Outcome | None:
+        if seen is not None:
+            return _saved(seen)
+        if why := _skipped(job):
+            text = say(
+                "No snapshot was taken: {why} The old volumes stay for {days} days.",
+                why=why,
+                days=DAYS_KEPT,
+            )
+            return Done(message=text)
+        return None
+
+
+class RescueData(_SaveVolumes):
+    """Save the data of the most advanced member, after all members have stopped.
+
+    A recovery continues with that snapshot. A restore goes on without one if none can
+    be taken, because it leaves the old volumes untouched.
+    """
+
+    def judge(self, job: Job, seen: Manifest | None) -> Outcome | None:
+        running = saved_by(job, StepKind.SAVE_RUNNING_DATA)
+        is_over = seen is not None or _SKIPPED in job.made
+        if running and is_over and (seen is None or running.revision > seen.revision):
+            return _saved(running)
+        return super().judge(job, seen)
+
+    def act(self, job: Job, seen: Manifest | None) -> None:
+        old = with_old_members(job)
+        members = [member for member in old.spec.voters if _stop(job, member)]
+        if len(members) < len(old.spec.voters):
+            refuse_with_quorum(old)  # among members that the panel cannot stop
+        is_source = job.spec.snapshot == OWN
+        reason = Reason.RECOVERY if is_source else Reason.BEFORE_RESTORE
+        running = saved_by(job, StepKind.SAVE_RUNNING_DATA)
+        try:
+            saved = save_most_advanced(_tagged(old), members, reason)
+        except BackendError as error:
+            has_fallback = running is not None and error.code == NOTHING_LEFT
+            if isinstance(error, Unavailable) or (is_source and not has_fallback):
+                raise
+            _skip(job, error.text)
             return
-        best = _best(now, _survivors(now))
-        with _rescued(now, best) as rescued:
-            described = _described(now, best, rescued.told)
-            now.tools.shelf.save(described, rescued.pieces, now.guard)
+        if running and running.revision <= saved.revision:
+            superseded = Snapshot.objects.filter(key=running.key, pinned=False)
+            superseded.update(deleted_at=timezone.now(), is_settled=False)
+
+
+class SaveEarlierData(_SaveVolumes):
+    """Take a snapshot of the volumes that the previous restore kept without one."""
+
+    def act(self, job: Job, seen: Manifest | None) -> None:
+        stored = Cluster.objects.get(name=job.spec.name).earlier
+        if not stored:
+            text = say("{name} was not restored.", name=job.spec.name)
+            raise BackendError(text, code="nothing_to_undo")
+        spec = ClusterSpec.from_json(stored["spec"])
+        earlier = replace(_tagged(job), spec=spec, images={})
+        members = [member for member in spec.voters if _is_reachable(job, member)]
+        try:
+            save_most_advanced(earlier, members, Reason.BEFORE_RESTORE)
+        except BackendError as error:
+            if job.stop() or job.spec.snapshot == EARLIER:
+                raise
+            _skip(job, error.text)
+
+
+def _tagged(job: Job) -> Job:
+    """One operation saves several snapshots, so their manifests name the step too."""
+    return replace(job, operation=f"{job.operation}/{job.step.kind}")
+
+
+def _is_reachable(job: Job, member: MemberSpec) -> bool:
+    """Hosts that the new members need are waited for; all others may be gone."""
+    driver = job.tools.drivers.get(member.host)
+    if driver is None:
+        return False
+    return member.host in job.spec.hosts or driver.facts().usable
+
+
+def _majority_has_volumes(job: Job) -> bool:
+    old = with_old_members(job).spec
+    volumes = (
+        job.tools.drivers[member.host].find_volume(old.volume(member))
+        for member in old.voters
+        if member.host in job.spec.hosts
+    )
+    count = sum(seen is not None and seen.holds_data is not False for seen in volumes)
+    return count >= quorum(len(old.voters))
+
+
+def _stop(job: Job, member: MemberSpec) -> bool:
+    """Stop a member that returned after planning; False if its host is unreachable."""
+    if not _is_reachable(job, member):
+        return False
+    driver = job.tools.drivers[member.host]
+    seen = driver.find_instance(job.spec.instance(member))
+    if seen is not None and job.owns(seen) and seen.state != RunState.EXITED:
+        driver.stop_instance(seen.id)
+    return True
+
+
+def _skip(job: Job, why: Text) -> None:
+    job.made[_SKIPPED] = json.dumps(why.as_json())
+
+
+def _skipped(job: Job) -> Text:
+    return Text.from_json(json.loads(job.made.get(_SKIPPED, "null")))
 
 
 def _saved(taken: Manifest) -> Done:
-    """With what a report needs, for the snapshot may go one day."""
-    told = {
+    """The result repeats what the recovery report needs, since snapshots expire."""
+    result = {
         "key": taken.key,
         "member": taken.member,
         "revision": taken.revision,
         "keys": taken.keys,
     }
-    return Done(message=in_words(taken), result=told)
-
-
-def _is_locked(job: Job, seen: Sight) -> bool:
-    """A member that runs on without a quorum lets nobody in who has to log in: then a
-    copy of its data is read, too."""
-    if seen.source is None:
-        return False
-    shut = shut_out(job.spec, seen.reports[seen.source.name])
-    return shut is not None and shut.code == NO_QUORUM
-
-
-def _as_it_is(job: Job) -> Job:
-    """With the definition of before: the members that are left have its data."""
-    return replace(job, spec=Cluster.objects.get(name=job.spec.name).to_spec())
-
-
-def _survivors(job: Job) -> list[MemberSpec]:
-    return [member for member in job.spec.voters if _has_data(job, member)]
-
-
-def _has_data(job: Job, member: MemberSpec) -> bool:
-    driver = job.tools.drivers[member.host]
-    try:
-        volume = driver.find_volume(job.spec.volume(member))
-    except BackendError:  # a host that is away has nothing to give
-        return False
-    return volume is not None and volume.holds_data is not False
-
-
-def _best(job: Job, survivors: Sequence[MemberSpec]) -> MemberSpec:
-    """Whoever has seen the most. Files do not tell: the newest is in the log."""
-    if len(survivors) == 1:
-        return survivors[0]
-    return max(survivors, key=lambda member: _revision(job, member))
-
-
-def _revision(job: Job, member: MemberSpec) -> int:
-    try:
-        with _rescued(job, member) as rescued:
-            return rescued.told.revision
-    except BackendError:  # it is damaged; another one may be whole
-        return -1
-
-
-def _rescued(job: Job, member: MemberSpec) -> AbstractContextManager[Rescued]:
-    driver = job.tools.drivers[member.host]
-    seen = driver.find_instance(job.spec.instance(member))
-    if seen is not None and job.owns(seen) and seen.state != RunState.EXITED:
-        driver.stop_instance(seen.id)  # while it writes, no copy is whole
-    asked = Rescuing(
-        volume=job.spec.volume(member),
-        labels=job.labels,
-        version=job.spec.version,
-        image=job.images.get(member.host, ""),
-    )
-    return driver.rescued(asked, job.stop)
-
-
-def _described(job: Job, member: MemberSpec, told: Restored) -> Manifest:
-    cluster = Cluster.objects.get(name=job.spec.name)
-    others = (voter.name for voter in job.spec.voters if voter != member)
-    return Manifest(
-        cluster=cluster.name,
-        cluster_uuid=str(cluster.pk),
-        cluster_id=cluster.etcd_id,
-        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-        revision=told.revision,
-        compact_revision=told.compact_revision,
-        hash_kv=told.hash_kv,
-        keys=told.keys,
-        members={member.name: Copy.SAME.value}
-        | dict.fromkeys(others, Copy.SILENT.value),
-        has_quorum=False,
-        member=member.name,
-        member_id=member.etcd_id,
-        raft_term=0,
-        etcd_version=job.spec.version,
-        authentication=told.authentication,
-        create=like(job.spec),
-        operation=job.operation,
-    )
-
-
-def _nothing_left(job: Job) -> Failed:
-    return Failed(
-        code="nothing_left",
-        why=say("No member of {name} has data any more.", name=job.spec.name),
-        advice=say("Restore a snapshot instead."),
-    )
+    return Done(message=in_words(taken), result=result)

@@ -5,21 +5,58 @@ from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 
 from clusters.core.flags import restore_flags
-from clusters.core.images import full_reference
+from clusters.core.names import LABEL
 from clusters.core.observed import ObjectSeen
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
+from clusters.core.plan import StepKind
 from clusters.core.proof import judged_proof, proof_of
-from clusters.core.releases import LINES, Version, known_version
-from clusters.core.snapshots import OWN, Manifest
+from clusters.core.revisions import revision_bump
+from clusters.core.snapshots import Manifest
 from clusters.core.text import say
 from clusters.drivers.base import Restoring
 from clusters.drivers.restoring import ALONE
+from clusters.engine.etcdutl import ensure_etcdutl, ensure_image
 from clusters.engine.job import Job
+from clusters.engine.restore_state import (
+    HIGHEST,
+    TAKEN_BY,
+    highest_after_restore,
+    highest_revision,
+    refuse_with_quorum,
+    result_of,
+    snapshot_of,
+    with_old_members,
+)
 from clusters.engine.steps.base import VOLUME, Handler, foreign
+from clusters.models import Operation
+from clusters.models.operation import Kind
 
-# The first tool that can raise the revision; that of 3.4 restores for 3.4 alone.
-_LEAST_TOOL = Version(3, 5, 10)
-_MADE = "restored"
+_MADE, _PREPARED = "restored", "prepared"
+
+
+class PrepareRestore(Handler):
+    """Before any member stops: the snapshot is here, every host has a suitable etcdutl,
+    and the highest served revision is recorded, so that all members get one bump."""
+
+    def look(self, job: Job) -> bool:
+        return job.spec.snapshot in TAKEN_BY or snapshot_of(job) is not None
+
+    def judge(self, job: Job, seen: object) -> Outcome | None:
+        if not seen:
+            return _away(job)
+        if _PREPARED not in job.made:
+            return None
+        highest = int(job.made[_PREPARED])
+        text = say("highest revision so far: {revision}", revision=highest)
+        return Done(message=text, result={HIGHEST: highest})
+
+    def act(self, job: Job, seen: object) -> None:
+        for host in job.spec.hosts:
+            ensure_etcdutl(job, host)
+        old = with_old_members(job)
+        if Operation.objects.filter(pk=job.operation, kind=Kind.RECOVER).exists():
+            refuse_with_quorum(old)
+        job.made[_PREPARED] = str(highest_revision(old))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,7 +78,9 @@ class RestoreData(Handler):
         seen = job.driver.find_volume(job.volume)
         return Volume(
             seen=seen,
-            is_whole=seen is not None and (bool(seen.holds_data) or _MADE in job.made),
+            is_whole=seen is not None
+            and not _is_leftover(job, seen)
+            and (bool(seen.holds_data) or _MADE in job.made),
             snapshot=snapshot_of(job),
         )
 
@@ -55,7 +94,11 @@ class RestoreData(Handler):
     def act(self, job: Job, seen: Volume) -> None:
         if seen.snapshot is None:
             return
-        flags = restore_flags(job.spec, job.member)
+        if seen.seen is not None and _is_leftover(job, seen.seen):
+            job.driver.remove_volume(job.volume)
+        highest = result_of(job, StepKind.PREPARE_RESTORE).get(HIGHEST, 0)
+        bump = revision_bump(seen.snapshot.revision, highest)
+        flags = restore_flags(job.spec, job.member, bump)
         asked = _restoring(job, seen.snapshot, job.volume, flags)
         job.driver.restore_volume(asked, job.progress, job.stop)
         job.made[_MADE] = job.volume
@@ -76,6 +119,8 @@ class ProveSnapshot(Handler):
     def act(self, job: Job, seen: Manifest | None) -> None:
         if seen is None:
             return
+        if not job.spec.in_containers:
+            ensure_image(job, job.step.host, job.spec.version)
         began = time.monotonic()
         asked = _restoring(job, seen, f"{job.spec.name}-trial", ALONE)
         told = job.driver.try_snapshot(asked, seen.revision, job.stop)
@@ -96,16 +141,18 @@ class KeepData(Handler):
 
     def judge(self, job: Job, seen: None) -> Outcome | None:
         taken = snapshot_of(job)
-        result = {"snapshot": taken.key} if taken else {}
-        return Done(message=say("all members serve it"), result=result)
+        result = {
+            "snapshot": taken.key if taken else job.spec.snapshot,
+            "replaced": result_of(job, StepKind.RESCUE_DATA).get("key", ""),
+            HIGHEST: highest_after_restore(job, taken),
+        }
+        return Done(message=say("the members use the restored volumes"), result=result)
 
 
-def snapshot_of(job: Job) -> Manifest | None:
-    """The one that a step works with."""
-    shelf = job.tools.shelf
-    if job.spec.snapshot == OWN:
-        return shelf.taken_by(job.operation, job.spec.name)
-    return shelf.folder.manifest(job.spec.snapshot) if job.spec.snapshot else None
+def _is_leftover(job: Job, volume: ObjectSeen) -> bool:
+    """Restored by an earlier attempt that never started it, perhaps with another
+    revision bump. Members with different bumps would diverge."""
+    return job.formed and volume.labels.get(f"{LABEL}.operation") != job.operation
 
 
 def _restoring(
@@ -117,24 +164,8 @@ def _restoring(
         snapshot=job.tools.shelf.folder.data(taken.key),
         version=job.spec.version,
         flags=flags,
-        image=_image(job),
+        image=ensure_etcdutl(job, job.step.host),
     )
-
-
-def _image(job: Job) -> str:
-    """One with the tool: the members' own, or that of another release."""
-    own = Version.parse(job.spec.version)
-    if not job.spec.in_containers or own is None or own >= _LEAST_TOOL:
-        return job.images.get(job.step.host, "")
-    facts = job.tools.facts.get(job.step.host)
-    there = {known_version(text) for text in (facts.versions if facts else ())}
-    able = [version for version in there if version and version >= _LEAST_TOOL]
-    version = max(able, default=LINES[_LEAST_TOOL.line].newest)
-    reference = full_reference("", job.tools.repositories[job.step.host], str(version))
-    if job.driver.find_image(reference) is None:
-        job.driver.pull_image(reference, job.progress, job.stop)
-    found = job.driver.find_image(reference)
-    return found.pinned if found else reference
 
 
 def _away(job: Job) -> Outcome:

@@ -11,6 +11,7 @@ from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.management.asking import Exit
 from clusters.management.consent import typed, with_consent
+from clusters.management.restore_options import add_keep_revision
 from clusters.management.waiting import StartingCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
@@ -41,6 +42,7 @@ class Command(StartingCommand):
             metavar="CODE",
             help=_("can_return, if members that have data will not come back"),
         )
+        add_keep_revision(parser)
         super().add_arguments(parser)
 
     def ask(self, given: Namespace) -> Exit:
@@ -54,7 +56,12 @@ class Command(StartingCommand):
             self,
             given,
             lambda codes: actions.recover_cluster(
-                asker, given.name, confirm=confirm, accept=codes, hosts=hosts
+                asker,
+                given.name,
+                confirm=confirm,
+                accept=codes,
+                hosts=hosts,
+                raise_revision=not given.keep_revision,
             ),
             _("Do it anyway? [y/N] "),
         )

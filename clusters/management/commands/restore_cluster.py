@@ -9,7 +9,8 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.management.asking import Exit
-from clusters.management.consent import typed
+from clusters.management.consent import typed, with_consent
+from clusters.management.restore_options import add_keep_revision
 from clusters.management.restore_settings import add_settings_arguments, settings_from
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.management.waiting import StartingCommand
@@ -50,18 +51,14 @@ class Command(StartingCommand):
             action="append",
             default=[],
             metavar="CODE",
-            help=_("warning about the new cluster to accept, such as size_even"),
+            help=_("warning to accept, such as size_even or exceeds_quota"),
         )
         parser.add_argument(
             "--confirm",
             metavar="NAME",
             help=_("the cluster's name, for a restore in place"),
         )
-        parser.add_argument(
-            "--keep-revision",
-            action="store_true",
-            help=_("do not raise the revision, by which clients notice a restore"),
-        )
+        add_keep_revision(parser)
         add_settings_arguments(parser)
         super().add_arguments(parser)
 
@@ -82,11 +79,18 @@ class Command(StartingCommand):
         settings.refuse_in_place()
         question = _("Type %s to let it go back to this snapshot: ")
         name = queries.snapshot_row(found).cluster
-        operation = actions.restore_in_place(
-            asker,
-            found,
-            confirm=typed(self, given, name, question),
-            raise_revision=not given.keep_revision,
+        confirm = typed(self, given, name, question)
+        operation = with_consent(
+            self,
+            given,
+            lambda codes: actions.restore_in_place(
+                asker,
+                found,
+                confirm=confirm,
+                raise_revision=not given.keep_revision,
+                accept=codes,
+            ),
+            _("Do it anyway? [y/N] "),
         )
         return self.answer(given, operation)
 

@@ -9,7 +9,8 @@ from django.utils.translation import gettext_noop
 from clusters import actions
 from clusters.actions import Asker
 from clusters.management.asking import Exit
-from clusters.management.consent import typed
+from clusters.management.consent import typed, with_consent
+from clusters.management.restore_options import add_keep_revision
 from clusters.management.waiting import StartingCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
@@ -26,13 +27,32 @@ class Command(StartingCommand):
         parser.add_argument(
             "--confirm", metavar="NAME", help=_("the name again, as confirmation")
         )
+        parser.add_argument(
+            "--accept",
+            action="append",
+            default=[],
+            metavar="CODE",
+            help=_("warning to accept, such as exceeds_quota"),
+        )
+        add_keep_revision(parser)
         super().add_arguments(parser)
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         question = _("Type %s to return to what it held before: ")
         confirm = typed(self, given, given.name, question)
-        operation = actions.undo_restore(asker, given.name, confirm=confirm)
+        operation = with_consent(
+            self,
+            given,
+            lambda codes: actions.undo_restore(
+                asker,
+                given.name,
+                confirm=confirm,
+                raise_revision=not given.keep_revision,
+                accept=codes,
+            ),
+            _("Do it anyway? [y/N] "),
+        )
         return self.answer(given, operation)
 
     def succeeded(self, progress: OperationProgress) -> None:

@@ -1,0 +1,68 @@
+"""Find an etcdutl for a restore, and download one if the host has none that fits."""
+
+from clusters.core.errors import BackendError
+from clusters.core.images import full_reference
+from clusters.core.releases import LINES, Version, known_version
+from clusters.core.revisions import CANNOT_RAISE, FIRST_ETCDUTL, FIRST_WITH_BUMP
+from clusters.core.text import say
+from clusters.drivers.restoring import cut_off
+from clusters.engine.job import Job
+
+
+def ensure_etcdutl(job: Job, host: str) -> str:
+    """The image that has the tool; empty on a process host, which uses its newest."""
+    spec = job.spec
+    least = FIRST_WITH_BUMP if spec.raises_revision else FIRST_ETCDUTL
+    own = Version.parse(spec.version)
+    if spec.in_containers and (own is None or own >= least):
+        return job.images.get(host) or ensure_image(job, host, spec.version, spec.image)
+    present = map(known_version, job.tools.drivers[host].etcdutl_versions())
+    suitable = [version for version in present if version and version >= least]
+    if suitable:
+        image = ensure_image(job, host, str(max(suitable)))
+    else:
+        image = _download(job, host)
+    return image if spec.in_containers else ""
+
+
+def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
+    """The pinned image or binary of an etcd version, pulled if it is missing."""
+    driver, reference = job.tools.drivers[host], version
+    if job.spec.in_containers:
+        reference = full_reference(image, job.tools.repositories[host], version)
+    found = driver.find_image(reference)
+    if found is None:
+        driver.pull_image(reference, job.progress, job.stop)
+        found = driver.find_image(reference)
+    if found is None:
+        raise cut_off()
+    return found.pinned
+
+
+def _download(job: Job, host: str) -> str:
+    """Try each release line: a mirror may carry only some of them."""
+    errors = []
+    for line in sorted(line for line in LINES if line >= FIRST_WITH_BUMP.line):
+        try:
+            return ensure_image(job, host, str(LINES[line].newest))
+        except BackendError as error:
+            if job.stop() or not job.tools.drivers[host].facts().usable:
+                raise
+            errors.append(error)
+    if not job.spec.raises_revision:
+        raise errors[0]
+    raise BackendError(
+        say(
+            "Raising the revision needs etcdutl {version} or newer. {host} has none, "
+            "and the download failed: {why}",
+            version=str(FIRST_WITH_BUMP),
+            host=host,
+            why=errors[0].text,
+        ),
+        code=CANNOT_RAISE,
+        advice=say(
+            "Install a newer etcd there and retry. Or keep the revision "
+            "(--keep-revision, or raise_revision: false), and restart every client "
+            "afterwards: their watches would miss events without an error."
+        ),
+    )

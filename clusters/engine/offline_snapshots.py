@@ -1,0 +1,162 @@
+"""Take a snapshot from the volumes of stopped members.
+
+Every acknowledged write is in the WAL of a majority, so the most advanced member of any
+majority has all of them. Its volume is only read; etcd runs on a copy.
+"""
+
+import hashlib
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.identity import known_id
+from clusters.core.snapshots import Copy, Manifest, Reason, like
+from clusters.core.spec import MemberSpec
+from clusters.core.text import say
+from clusters.core.topology import quorum
+from clusters.disk import refusals_told
+from clusters.drivers.base import Rescued, Rescuing
+from clusters.drivers.restoring import DATA_DAMAGED, cut_off, data_damaged
+from clusters.engine.etcdutl import ensure_image
+from clusters.engine.job import Job
+from clusters.engine.odd_ones import odd_ones
+from clusters.etcd.wal import Position
+from clusters.models import Cluster
+from clusters.snapshots.pages import DamagedError, mapped, newest_meta
+from clusters.snapshots.reading import read_contents
+
+NOTHING_LEFT = "nothing_left"
+_PIECE = 1024**2
+
+
+@dataclass(frozen=True, slots=True)
+class _Source:
+    """A member whose WAL is readable."""
+
+    member: MemberSpec
+    volume: Rescuing
+    position: Position
+
+
+def save_most_advanced(
+    job: Job, members: Sequence[MemberSpec], reason: Reason
+) -> Manifest:
+    """Save the data of the member with the most up-to-date log; `job.spec` names the
+    volumes. A member that lags is used only if the data of those ahead is damaged."""
+    cluster = Cluster.objects.get(name=job.spec.name)
+    divergent = odd_ones(cluster)
+    sources = sorted(
+        filter(None, (_source(job, member) for member in members)),
+        key=lambda source: (source.position, source.member.name not in divergent),
+        reverse=True,
+    )
+    while sources:
+        has_majority = len(sources) >= quorum(len(job.spec.voters))
+        best = sources.pop(0)
+        manifest = _manifest(job, cluster, best, reason)
+        try:
+            return _save(job, best, replace(manifest, has_quorum=has_majority))
+        except Unavailable:
+            raise
+        except BackendError as error:
+            has_equal = any(other.position == best.position for other in sources)
+            if error.code != DATA_DAMAGED and not has_equal:
+                raise
+    raise BackendError(
+        say("No member of {name} has readable data.", name=cluster.name),
+        code=NOTHING_LEFT,
+        advice=say("Restore a snapshot instead."),
+    )
+
+
+def _source(job: Job, member: MemberSpec) -> _Source | None:
+    spec, driver = job.spec, job.tools.drivers[member.host]
+    seen = driver.find_volume(spec.volume(member))
+    if seen is None or not job.owns(seen):
+        return None
+    image = job.images.get(member.host) or ensure_image(
+        job, member.host, spec.version, spec.image
+    )
+    volume = Rescuing(
+        volume=seen.name, labels=job.labels, version=spec.version, image=image
+    )
+    try:
+        position = None if seen.refusal else driver.wal_position(volume)
+    except BackendError as error:
+        if error.code != DATA_DAMAGED:
+            raise
+        return None
+    return _Source(member, volume, position) if position else None
+
+
+def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
+    shelf, driver = job.tools.shelf, job.tools.drivers[source.member.host]
+    # The snapshot folder deletes partial files that a killed worker leaves behind.
+    scratch = shelf.folder.data(manifest.key).with_suffix(".download.part")
+    with refusals_told(scratch.parent):
+        scratch.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    try:
+        with driver.rescued(source.volume, scratch, job.stop) as rescued:
+            manifest = _with_contents(manifest, rescued)
+            return shelf.save(manifest, _as_snapshot(job, rescued.database), job.guard)
+    finally:
+        scratch.unlink(missing_ok=True)
+
+
+def _manifest(job: Job, cluster: Cluster, source: _Source, reason: Reason) -> Manifest:
+    """Everything but the contents of the database."""
+    spec, name = job.spec, source.member.name
+    members = {voter.name: Copy.UNKNOWN.value for voter in spec.voters}
+    return Manifest(
+        cluster=cluster.name,
+        cluster_uuid=str(cluster.pk),
+        cluster_id=cluster.etcd_id if cluster.token == spec.token else "",
+        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        revision=0,
+        compact_revision=0,
+        hash_kv=0,
+        keys=0,
+        members=members | {name: Copy.SAME.value},
+        has_quorum=False,
+        member=name,
+        member_id=known_id(spec.member_id(source.member)),
+        raft_term=source.position.term,
+        etcd_version=spec.version,
+        authentication=False,
+        create=like(spec),
+        operation=job.operation,
+        reason=reason,
+    )
+
+
+def _with_contents(manifest: Manifest, rescued: Rescued) -> Manifest:
+    try:
+        contents = rescued.told or read_contents(rescued.database)
+    except DamagedError as error:
+        raise data_damaged(say("its database has an invalid page.")) from error
+    return replace(
+        manifest,
+        revision=contents.revision,
+        compact_revision=contents.compact_revision,
+        keys=contents.keys,
+        authentication=contents.authentication,
+    )
+
+
+def _as_snapshot(job: Job, database: Path) -> Iterator[bytes]:
+    """As etcd sends it: the pages without the preallocated rest, then their SHA-256."""
+    digest, current = hashlib.sha256(), 0
+    with database.open("rb") as file:
+        with mapped(file) as data:
+            meta = newest_meta(data)
+            total = meta.size if meta else len(data)
+        while piece := file.read(min(_PIECE, total - current)):
+            if job.stop():
+                raise cut_off()
+            digest.update(piece)
+            yield piece
+            current += len(piece)
+            job.progress({"current": current, "total": total, "unit": "bytes"})
+    yield digest.digest()

@@ -1,0 +1,53 @@
+"""Decide whether a failed or cancelled restore can still be rolled back."""
+
+from clusters.core.errors import BackendError
+from clusters.core.plan import StepKind
+from clusters.core.plan.planner import runs
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.topology import quorum
+from clusters.drivers.base import Rescuing
+from clusters.engine import wiring
+from clusters.engine.job import Tools
+from clusters.engine.observe import look_at
+from clusters.models import Operation
+
+# etcdutl writes its entries in term 1; the first leader writes in a later one.
+_RESTORED_TERM = 1
+
+
+def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
+    """Whether the restored members had a leader, or can still elect one.
+
+    A rollback would then discard acknowledged writes and lower the revision.
+    """
+    steps = operation.steps.filter(rollback=False)
+    started = steps.filter(kind=StepKind.START_MEMBER, started_at__isnull=False)
+    if not steps.filter(kind=StepKind.KEEP_DATA).exists() or not started.exists():
+        return False
+    tools = wiring.tools_for(planned)
+    try:
+        hosts = {host: look_at(planned, host, tools) for host in planned.hosts}
+        # Count first: without a quorum, no WAL gets a new term after it was read.
+        running = sum(runs(planned, m, hosts[m.host]) for m in planned.voters)
+        return running >= quorum(len(planned.voters)) or any(
+            _had_leader(planned, member, tools) for member in planned.voters
+        )
+    except BackendError:
+        return True
+
+
+def _had_leader(spec: ClusterSpec, member: MemberSpec, tools: Tools) -> bool:
+    """True as well if that cannot be ruled out."""
+    host = look_at(spec, member.host, tools)
+    volume = host.volumes.get(spec.volume(member))
+    if volume is None or host.image is None:
+        return True
+    position = tools.drivers[member.host].wal_position(
+        Rescuing(
+            volume=volume.name,
+            labels=volume.labels,
+            version=spec.version,
+            image=host.image.pinned,
+        )
+    )
+    return position is None or position.term > _RESTORED_TERM

@@ -1,0 +1,91 @@
+"""What the steps of a restore or a recovery need to know about one another."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from django.db.models import Max
+
+from clusters.core.errors import BackendError
+from clusters.core.observed import MemberReport
+from clusters.core.plan import StepKind
+from clusters.core.plan.restoring import EARLIER
+from clusters.core.reached import Reached
+from clusters.core.revisions import MARGIN
+from clusters.core.snapshots import OWN, Manifest
+from clusters.core.text import say
+from clusters.engine.belonging import without_strangers
+from clusters.engine.job import Job
+from clusters.engine.steps.health import probe_members
+from clusters.models import Cluster, Observation, Snapshot, StepRecord
+from clusters.models.step import StepState
+
+HIGHEST = "highest_revision"
+# Placeholders in `ClusterSpec.snapshot`, and the step that takes the snapshot.
+TAKEN_BY = {OWN: StepKind.RESCUE_DATA, EARLIER: StepKind.SAVE_EARLIER_DATA}
+
+
+def result_of(job: Job, kind: StepKind) -> Mapping[str, Any]:
+    """The result of a finished step of this operation; empty if there is none."""
+    done = StepRecord.objects.filter(
+        operation=job.operation, kind=kind, state=StepState.SUCCEEDED
+    )
+    return done.values_list("result", flat=True).first() or {}
+
+
+def saved_by(job: Job, kind: StepKind) -> Manifest | None:
+    key = result_of(job, kind).get("key")
+    return job.tools.shelf.folder.manifest(key) if key else None
+
+
+def snapshot_of(job: Job) -> Manifest | None:
+    """The snapshot that the operation restores."""
+    key = job.spec.snapshot
+    if key in TAKEN_BY:
+        return saved_by(job, TAKEN_BY[key])
+    return job.tools.shelf.folder.manifest(key) if key else None
+
+
+def with_old_members(job: Job) -> Job:
+    """The job with the stored definition in place of the planned one."""
+    return replace(job, spec=Cluster.objects.get(name=job.spec.name).to_spec())
+
+
+def refuse_with_quorum(old: Job) -> None:
+    """One linearizable read proves a quorum, which may acknowledge more writes."""
+    if any(report.serves for report in _reports(old).values()):
+        raise BackendError(
+            say("{name} has a quorum again.", name=old.spec.name),
+            code="has_quorum",
+            advice=say("No recovery is needed. Replace the members that are lost."),
+        )
+
+
+def highest_revision(old: Job) -> int:
+    """The highest revision that the cluster is known to have served.
+
+    Any one source can be missing: members may be gone, snapshots deleted, and the last
+    restore not yet observed.
+    """
+    cluster = Cluster.objects.get(name=old.spec.name)
+    observed = Observation.objects.filter(cluster=cluster).first()
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
+    restores = StepRecord.objects.filter(
+        operation__cluster=cluster, kind=StepKind.KEEP_DATA
+    )
+    return max(
+        Reached.of(observed.facts if observed else {}).revision,
+        snapshots.aggregate(highest=Max("revision"))["highest"] or 0,
+        *(report.revision for report in _reports(old).values()),
+        *(int(step.result.get(HIGHEST, 0)) for step in restores),
+    )
+
+
+def highest_after_restore(job: Job, restored: Manifest | None) -> int:
+    before: int = result_of(job, StepKind.PREPARE_RESTORE).get(HIGHEST, 0)
+    highest = max(before, restored.revision if restored else 0)
+    return highest + MARGIN if job.spec.raises_revision else highest
+
+
+def _reports(job: Job) -> Mapping[str, MemberReport]:
+    return without_strangers(job.spec, probe_members(job.spec, job.tools))

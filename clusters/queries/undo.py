@@ -1,0 +1,86 @@
+"""What the undo of a cluster's last restore returns to."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.utils import timezone
+
+from clusters.core.errors import Problem
+from clusters.core.plan.restoring import DAYS_KEPT
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+from clusters.models import Cluster, Snapshot
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.restoring import (
+    away_problems,
+    in_place_problems,
+    restore_problems,
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Earlier:
+    """The data that the last restore replaced: a snapshot, or else the volumes that
+    `spec` names."""
+
+    spec: ClusterSpec
+    since: datetime
+    snapshot: Snapshot | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class EarlierView:
+    """What a cluster held before a restore; `since` is when that was."""
+
+    since: datetime
+    kept_until: datetime
+
+
+def earlier_of(cluster: Cluster) -> Earlier | None:
+    """None if the cluster was not restored, or the undo has expired."""
+    if not cluster.earlier:
+        return None
+    spec = ClusterSpec.from_json(cluster.earlier["spec"])
+    since = datetime.fromisoformat(cluster.earlier["since"])
+    key = cluster.earlier.get("snapshot", "")
+    snapshot = Snapshot.objects.filter(key=key, deleted_at=None).first()
+    kept = {old["volume"] for old in cluster.old_data}
+    has_volumes = any(spec.volume(member) in kept for member in spec.voters)
+    is_recent = timezone.now() < since + timedelta(days=DAYS_KEPT)
+    if has_volumes or (snapshot and is_recent):
+        return Earlier(spec=spec, since=since, snapshot=snapshot)
+    return None
+
+
+def earlier_data(name: str) -> EarlierView | None:
+    earlier = earlier_of(find_cluster(name))
+    if earlier is None:
+        return None
+    until = earlier.since + timedelta(days=DAYS_KEPT)
+    return EarlierView(since=earlier.since, kept_until=until)
+
+
+def unsaved_earlier(cluster: Cluster) -> dict[str, Any]:
+    """The part of a request that has the volumes of the previous restore saved first.
+    Without a snapshot, nothing would lead to them after another restore."""
+    earlier = earlier_of(cluster)
+    return {"earlier": True} if earlier and earlier.snapshot is None else {}
+
+
+def undo_problems(name: str) -> Iterator[Problem]:
+    """Errors and warnings about an undo."""
+    cluster = find_cluster(name)
+    earlier = earlier_of(cluster)
+    if not cluster.earlier:
+        text = say("{name} was not restored.", name=name)
+        yield Problem(field="name", code="nothing_to_undo", text=text)
+    elif earlier is None:
+        text = say("The data that {name} had before is removed.", name=name)
+        yield Problem(field="name", code="old_data_gone", text=text)
+    elif earlier.snapshot is None:
+        yield from restore_problems(cluster.to_spec(), earlier.spec.version)
+    else:
+        yield from in_place_problems(cluster, earlier.snapshot)
+    yield from away_problems(cluster)
