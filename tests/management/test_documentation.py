@@ -39,6 +39,7 @@ def test_there_are_these_commands_and_no_other():
         "add_member",
         "add_place",
         "adopt_snapshot_folder",
+        "adopt_members",
         "align_cluster",
         "cancel_operation",
         "change_cluster",
