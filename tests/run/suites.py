@@ -52,11 +52,14 @@ class Suite:
     paths: tuple[str, ...]
     read_only: tuple[str, ...] = ()  # of these paths: collected, but not run
     on_postgres: bool = False
+    only_in_test_all: bool = False
     on_bare_machine: bool = False  # as with Python and make alone
 
     @property
     def has_a_reason(self) -> bool:
         """Only where all parts are there must their absence be pretended."""
+        if self.only_in_test_all:
+            return is_whole()
         return not self.on_bare_machine or os.environ.get("CI") == "true"
 
 
@@ -84,6 +87,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="faults-panel", paths=("tests/faults/panel",)),
     Suite(name="faults-outside", paths=("tests/faults/outside",)),
+    Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
     Suite(name="launcher", paths=("tests/up",)),
     Suite(name="discovery", paths=("tests/meeting", "tests/discovery")),
     Suite(name="soak", paths=("tests/soak",)),

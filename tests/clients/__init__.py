@@ -1,0 +1,1 @@
+"""Real applications of etcd, attached to a cluster that the panel changes."""

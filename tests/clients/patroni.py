@@ -1,0 +1,107 @@
+"""A PostgreSQL primary and a replica under Patroni, on loopback."""
+
+import json
+import os
+import secrets
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from http.client import HTTPConnection
+from pathlib import Path
+
+import psycopg
+
+from tests import parts
+from tests.clients.programs import kill_tree, running
+from tests.ports import free_ports
+from tests.up.panels import until
+
+LEADER_KEY = "/service/shop/leader"
+# PostgreSQL refuses to run as root.
+_USER = {"user": "postgres", "group": "postgres"} if os.getuid() == 0 else {}
+# Patroni demotes the primary when etcd is away for `retry_timeout` seconds. That is
+# set far above its default of 10, so that the test does not measure the machine.
+_TIMING = {"ttl": 300, "retry_timeout": 120, "loop_wait": 1}
+
+
+class Node:
+    """One Patroni with its PostgreSQL."""
+
+    def __init__(self, folder: Path, name: str, password: str) -> None:
+        self.name, self.password = name, password
+        self.data, self.log = folder / name, folder / f"{name}.log"
+        self.api_port, self.port = free_ports(2)
+
+    def request(self, method: str, path: str, body=None) -> int:
+        """The status from Patroni's REST API; 0: it did not answer."""
+        wire = HTTPConnection("127.0.0.1", self.api_port, timeout=30)
+        with suppress(OSError), closing(wire):
+            wire.request(method, path, body and json.dumps(body))
+            return wire.getresponse().status
+        return 0
+
+    def await_role(self, role: str) -> None:
+        until(lambda: self.request("GET", f"/{role}") == 200, 300, self.last_lines)
+
+    def last_lines(self) -> str:
+        return self.log.read_text()[-3000:]
+
+    def connect(self) -> psycopg.Connection:
+        url = f"postgres://postgres:{self.password}@127.0.0.1:{self.port}/postgres"
+        return psycopg.connect(url, autocommit=True)
+
+    def config(self, endpoints: list[str]) -> dict:
+        api, address = f"127.0.0.1:{self.api_port}", f"127.0.0.1:{self.port}"
+        users = {"superuser": "postgres", "replication": "replicator"}
+        return {
+            "scope": "shop",
+            "name": self.name,
+            "restapi": {"listen": api, "connect_address": api},
+            "etcd3": {"hosts": endpoints},
+            "bootstrap": {"dcs": _TIMING, "initdb": ["no-sync"]},
+            "watchdog": {"mode": "off"},
+            "postgresql": {
+                "listen": address,
+                "connect_address": address,
+                "data_dir": str(self.data),
+                "bin_dir": "/usr/lib/postgresql/15/bin",
+                "pgpass": f"{self.data}.pgpass",
+                "authentication": {
+                    role: {"username": user, "password": self.password}
+                    for role, user in users.items()
+                },
+                "pg_hba": ["host all,replication all 127.0.0.1/32 md5"],
+                "parameters": {"unix_socket_directories": "", "fsync": "off"},
+                "basebackup": {"checkpoint": "fast"},
+            },
+        }
+
+    def kill_postgres(self) -> None:
+        """Patroni detaches it, so it is not among Patroni's children."""
+        with suppress(FileNotFoundError):
+            kill_tree(abs(int((self.data / "postmaster.pid").read_text().split()[0])))
+
+
+@contextmanager
+def patroni(endpoints: list[str]) -> Iterator[list[Node]]:
+    """The primary and the replica."""
+    with ExitStack() as stack:
+        folder = Path(tempfile.mkdtemp(prefix="etcdpanel-patroni-"))
+        stack.callback(shutil.rmtree, folder, ignore_errors=True)
+        shutil.copytree(parts.patroni_packages(), folder / "packages")
+        if _USER:
+            shutil.chown(folder, **_USER)
+        env = {"PATH": os.defpath, "PYTHONPATH": str(folder / "packages")}
+        password = secrets.token_hex(16)
+        nodes = [Node(folder, role, password) for role in ("primary", "replica")]
+        for node in nodes:
+            config = folder / f"{node.name}.yml"
+            config.write_text(json.dumps(node.config(endpoints)))
+            command = ["/usr/bin/python3", "-m", "patroni", config]
+            stack.callback(node.kill_postgres)
+            stack.enter_context(
+                running(command, node.log, cwd=folder, env=env, **_USER)
+            )
+            node.await_role(node.name)
+        yield nodes
