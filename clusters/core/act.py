@@ -26,6 +26,7 @@ class Offer(StrEnum):
     START = "start"
     FREE_SPACE = "free_space"
     CLEAR_ALARMS = "clear_alarms"
+    RAISE_QUOTA = "raise_quota"
     HOSTS = "hosts"
     MEMBER = "member"
     TYPE = "type"
@@ -35,7 +36,7 @@ class Offer(StrEnum):
 class Act:
     """What to do in a short phrase; `does` says what comes of it, `commands` do it.
 
-    `member` is the one that it is about.
+    `member` is the one that it is about, `quota` the proposed quota in bytes.
     """
 
     offer: Offer
@@ -43,6 +44,7 @@ class Act:
     does: Text = NOTHING
     commands: tuple[str, ...] = ()
     member: str = ""
+    quota: int | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -68,7 +70,8 @@ class Situation:
     the kind of the operation that runs, or `is_held` by a pause. `unfinished` is that
     of the newest one when it can be retried; `repairs` counts those of the last ten
     minutes. `odd` is a member that holds other data than the rest. `is_shut_out`: the
-    panel has no login to a cluster that wants one.
+    panel has no login to a cluster that wants one. `corrupt` is a member that a CORRUPT
+    alarm names. `proposed_quota` is set when freeing space cannot help.
     """
 
     spec: ClusterSpec
@@ -86,6 +89,8 @@ class Situation:
     unfinished: str = ""
     repairs: int = 0
     odd: str = ""
+    corrupt: str = ""
+    proposed_quota: int | None = None
     down: tuple[VoterSeen, ...] = field(init=False)
     serving: tuple[VoterSeen, ...] = field(init=False)
 

@@ -1,16 +1,20 @@
 """What stops writes to a cluster, or soon will: its alarms and a full database."""
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from clusters.core.concern import Code, Concern
 from clusters.core.identity import as_hex
+from clusters.core.lost import Cure, advice_for
 from clusters.core.observed import MemberReport
 from clusters.core.sizes import in_unit, unit
 from clusters.core.space import fullest, quota_of
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
+from clusters.core.writes import quota_advice
 
 NEARLY_FULL = 0.8
+SPACE_CODES = frozenset({Code.NO_SPACE, Code.QUOTA_EXCEEDED, Code.QUOTA_NEAR})
 # Defragmenting a big database takes longer than the five seconds of etcdctl.
 _PATIENCE = "--command-timeout=60s"
 
@@ -29,6 +33,25 @@ def alarms(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Iterator[C
         yield _full(spec, serving, first, has_room=share < NEARLY_FULL)
     elif share >= NEARLY_FULL:
         yield _nearly_full(spec, serving, first, is_over=share >= 1)
+
+
+def advising_quota(concern: Concern, name: str, quota: int | None) -> Concern:
+    """The same concern; if a `quota` is proposed, it advises that over compaction."""
+    if quota is None or concern.code not in SPACE_CODES:
+        return concern
+    first = say("Nothing to reclaim: the database holds only current keys.")
+    do = say("{first} {then}", first=first, then=quota_advice(name, quota))
+    return replace(concern, do=do, commands=())
+
+
+def corrupt_members(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport]
+) -> list[str]:
+    """The members that a CORRUPT alarm names, if others can replace their data."""
+    ids = {member_id for said in reports.values() for member_id in said.corrupt}
+    names = {m.name for said in reports.values() for m in said.members if m.id in ids}
+    found = [member.name for member in spec.peers if member.name in names]
+    return found if len(found) < spec.size else []
 
 
 def _numbers(spec: ClusterSpec, said: MemberReport) -> dict[str, str]:
@@ -112,6 +135,14 @@ def _make_room(
 def _corrupt(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Concern:
     named = {m.id: m.name for said in serving.values() for m in said.members}
     wrong = {i for said in serving.values() for i in said.corrupt if i}
+    ids = {i for said in serving.values() for i in said.corrupt}
+    if named and ids and ids.isdisjoint({0, *named}):
+        return Concern(
+            code=Code.CORRUPT,
+            what=say("No writes: a former member has left a CORRUPT alarm."),
+            do=say("Disarm the alarm."),
+            commands=(_etcdctl(spec, serving, "alarm disarm"),),
+        )
     what = say(
         "No writes: the members' data differ, and etcd cannot tell which copy is "
         "correct."
@@ -121,10 +152,13 @@ def _corrupt(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Concern:
             "No writes: the data of {names} differs from that of the other members.",
             names=", ".join(sorted(named.get(i, as_hex(i)) for i in wrong)),
         )
+    names = ", ".join(corrupt_members(spec, serving))
     return Concern(
         code=Code.CORRUPT,
         what=what,
-        do=say(
+        do=advice_for(Cure.REPLACE, names)
+        if names
+        else say(
             "Compare the members' hashes to find the corrupt one. Save a snapshot of "
             "a healthy member first, then replace the corrupt one. The alarm stays "
             "active until you disarm it (etcdctl alarm disarm)."

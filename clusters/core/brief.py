@@ -53,7 +53,7 @@ _DOWN: Mapping[MemberStatus, tuple[Text, Text, Text]] = {
     MemberStatus.LOST: (
         say("{names} lost its data"),
         say("{names} lost their data"),
-        say("Restore the data of {names}"),
+        say("Replace {names}"),
     ),
     MemberStatus.CRASH_LOOP: (
         say("{names} keeps crashing"),

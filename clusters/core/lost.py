@@ -1,6 +1,6 @@
 """Members whose data is missing or unreadable: how to describe them, and what to do."""
 
-from collections.abc import Sequence
+from enum import StrEnum
 
 from clusters.core.health import MemberStatus
 from clusters.core.observed import ObservedCluster, VolumeSeen
@@ -16,8 +16,16 @@ NO_USE = frozenset({"data_damaged", "already_bootstrapped", "member_was_removed"
 # The panel never starts a member without its data.
 REPLACE = say(
     "Replace the member: a new one copies the data from the others. If no other "
-    "member serves, restore a backup as a new cluster."
+    "member serves, recover the cluster."
 )
+
+
+class Cure(StrEnum):
+    """What helps a cluster in which members have lost their data."""
+
+    REPLACE = "replace"
+    RECOVER = "recover"
+    START_OTHERS = "start_others"
 
 
 def is_lost(status: str, cause: str) -> bool:
@@ -60,26 +68,28 @@ def why_lost(spec: ClusterSpec, member: MemberSpec) -> Text:
     )
 
 
-def way_out(
-    spec: ClusterSpec, others: Sequence[MemberSpec], *, hands_off: bool = False
-) -> Text:
-    """What to do about lost data; `others` are members that may still have a copy."""
-    restore = say("Restore that data with its labels. {then}", then=starts(hands_off))
-    if not others:
-        then = say(
-            "No other member answers: if the data cannot be restored, restore a "
-            "backup as a new cluster."
+def cure_for(*, voters: int, serving: int, lost: int) -> Cure:
+    """The one decision behind the banner, the list, the member table and the button."""
+    if voters > 1 and serving >= quorum(voters - 1):
+        return Cure.REPLACE
+    return Cure.RECOVER if voters - lost < quorum(voters) else Cure.START_OTHERS
+
+
+def advice_for(cure: Cure, names: str) -> Text:
+    """`names` are the members that have lost their data."""
+    if cure == Cure.REPLACE:
+        return say(
+            "Replace {names}: a new member copies the data from the others.",
+            names=names,
         )
-        return say("{first} {then}", first=restore, then=then)
-    if quorum(len(spec.peers) - 1) <= len(others):
-        return say("Replace it: a new member copies the data from the others.")
-    then = say(
-        "Otherwise save a snapshot of a serving member ({command}) and restore it as "
-        "a new cluster.",
-        command=f"etcdctl --endpoints={spec.endpoint(others[0])} snapshot save"
-        " backup.db",
+    if cure == Cure.START_OTHERS:
+        return say(
+            "Bring the other members back first, then replace {names}.", names=names
+        )
+    return say(
+        "Recover the cluster: too few members have their data to form a quorum. If the "
+        "data is only unmounted or moved, put it back instead."
     )
-    return say("{first} {then}", first=restore, then=then)
 
 
 def starts(hands_off: bool) -> Text:  # noqa: FBT001 (what a cluster says of itself)

@@ -6,9 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from clusters.core.act import MOST_REPAIRS, Act, Offer, Situation, VoterSeen
 from clusters.core.diagnosis import FOR_GOOD
 from clusters.core.health import MemberStatus
-from clusters.core.lost import UNREADABLE, is_lost
+from clusters.core.lost import UNREADABLE, Cure, cure_for, is_lost
 from clusters.core.text import Text, say, say_count
-from clusters.core.topology import quorum
 
 
 def act_for_members(now: Situation) -> Act | None:
@@ -17,16 +16,16 @@ def act_for_members(now: Situation) -> Act | None:
         return None
     if not now.has_formed:
         return _finish(now)
-    lost = [v for v in now.down if v.status == MemberStatus.LOST or v.cause in FOR_GOOD]
-    if lost:
-        return _replace(now, lost[0])
-    known = next((voter for voter in now.down if voter.cause in _BY_CAUSE), None)
+    if act := _for_lost_data(now):
+        return act
+    down = [voter for voter in now.down if not is_lost(voter.status, voter.cause)]
+    known = next((voter for voter in down if voter.cause in _BY_CAUSE), None)
     if known is not None:
         return _BY_CAUSE[known.cause](now, known)
-    stopped = [voter for voter in now.down if voter.is_stopped]
+    stopped = [voter for voter in down if voter.is_stopped]
     # One that waits for members of a host that is away says nothing of the reason.
-    away = [voter for voter in now.down if not voter.is_host_usable]
-    return _start(now, stopped) if stopped else _look_at((away or now.down)[0])
+    away = [voter for voter in down if not voter.is_host_usable]
+    return _start(now, stopped) if stopped else _look_at((away or down)[0])
 
 
 def save_snapshot(now: Situation, voter: VoterSeen) -> Act:
@@ -75,28 +74,41 @@ def _finish(now: Situation) -> Act:
     )
 
 
-def _replace(now: Situation, lost: VoterSeen) -> Act:
-    """As long as the others have a quorum without it."""
-    has_quorum = len(now.serving) >= quorum(len(now.voters) - 1)
-    if has_quorum and is_lost(lost.status, lost.cause):
-        return Act(
-            offer=Offer.REPLACE,
-            words=say("Replace {member}", member=lost.spec.name),
-            does=say("A new member takes its place and copies the data."),
-            member=lost.spec.name,
-        )
-    if now.serving:
-        return save_snapshot(now, now.serving[0])
-    left = [v for v in now.down if not is_lost(v.status, v.cause)]
-    if left and len(left) < quorum(len(now.voters)):
-        names = ", ".join(voter.spec.name for voter in left)
-        return Act(
-            offer=Offer.RECOVER,
-            words=say("Recover the cluster from {names}", names=names),
-            does=say("Saves what is left, and makes all members anew with it."),
-            member=left[0].spec.name,
-        )
-    return _read(lost, say("Restore the data of {member}", member=lost.spec.name))
+def _for_lost_data(now: Situation) -> Act | None:
+    """None if no data is lost or unusable, or other members must come back first."""
+    lost = [voter for voter in now.down if is_lost(voter.status, voter.cause)]
+    if not lost:
+        return _for_unusable_data(now)
+    cure = cure_for(voters=len(now.voters), serving=len(now.serving), lost=len(lost))
+    if cure == Cure.REPLACE:
+        return replace_act(lost[0].spec.name)
+    if cure == Cure.START_OTHERS:
+        return None
+    left = [voter.spec.name for voter in now.voters if voter not in lost]
+    if not left:
+        does = say("No member has usable data, so this needs a snapshot.")
+        return Act(offer=Offer.RECOVER, words=say("Recover the cluster"), does=does)
+    return Act(
+        offer=Offer.RECOVER,
+        words=say("Recover the cluster from {names}", names=", ".join(left)),
+        does=say("Saves what is left, and makes all members anew with it."),
+        member=left[0],
+    )
+
+
+def _for_unusable_data(now: Situation) -> Act | None:
+    """Intact data that this release of etcd refuses; the member's log says why."""
+    voter = next((voter for voter in now.down if voter.cause in FOR_GOOD), None)
+    return _read(voter, _why(voter)) if voter else None
+
+
+def replace_act(member: str) -> Act:
+    return Act(
+        offer=Offer.REPLACE,
+        words=say("Replace {member}", member=member),
+        does=say("A new member takes its place and copies the data."),
+        member=member,
+    )
 
 
 def _start_again(voter: VoterSeen) -> Act:

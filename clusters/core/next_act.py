@@ -6,14 +6,19 @@ Nothing is promised that the panel does not do.
 from dataclasses import replace
 
 from clusters.core.act import Act, Offer, Situation
+from clusters.core.alarms import SPACE_CODES
 from clusters.core.concern import Code
 from clusters.core.health import ClusterState
 from clusters.core.lost import GOING
-from clusters.core.member_acts import act_for_members, save_snapshot, who_listens
+from clusters.core.member_acts import (
+    act_for_members,
+    replace_act,
+    save_snapshot,
+    who_listens,
+)
 from clusters.core.operations import OPERATIONS
 from clusters.core.text import Text, say
 
-_SPACE = {Code.NO_SPACE, Code.QUOTA_EXCEEDED, Code.QUOTA_NEAR}
 _FINE = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
 
 
@@ -38,7 +43,18 @@ def _remedy(now: Situation) -> Act | None:
     if now.unfinished == "delete":
         does = say("Removes what is left of the cluster, with its data.")
         return Act(offer=Offer.RETRY, words=say("Retry the delete"), does=does)
-    return _by_code(now) or act_for_members(now)
+    return _raise_quota(now) or _by_code(now) or act_for_members(now)
+
+
+def _raise_quota(now: Situation) -> Act | None:
+    if now.code not in SPACE_CODES or now.proposed_quota is None:
+        return None
+    return Act(
+        offer=Offer.RAISE_QUOTA,
+        words=say("Raise quota"),
+        does=say("Restarts the members one at a time, then clears the alarm."),
+        quota=now.proposed_quota,
+    )
 
 
 def _by_code(now: Situation) -> Act | None:
@@ -51,10 +67,8 @@ def _by_code(now: Situation) -> Act | None:
         taken = [voter for voter in now.voters if voter.cause == Code.STRANGER]
         ports = [voter.spec.client_port for voter in taken]
         return who_listens(taken, ports) if taken else None
-    if now.code == Code.DIFFERS and now.odd:
-        words = say("Replace {member}", member=now.odd)
-        does = say("A new member takes its place and copies the data.")
-        return Act(offer=Offer.REPLACE, words=words, does=does, member=now.odd)
+    if now.code in {Code.DIFFERS, Code.CORRUPT} and (member := now.corrupt or now.odd):
+        return replace_act(member)
     if now.code == Code.DATA_REMOVED:
         emptied = next((voter for voter in now.voters if voter.cause == GOING), None)
         return save_snapshot(now, emptied) if emptied else None
@@ -64,22 +78,22 @@ def _by_code(now: Situation) -> Act | None:
 def _by_hand(now: Situation) -> Act:
     """What etcdctl mends; a full database the panel mends as well."""
     typed = Act(offer=Offer.TYPE, words=_mending(now), commands=now.commands)
-    if now.code not in _SPACE or now.is_shut_out:
-        return typed
-    if _is_alarm_alone(now):
+    if _is_alarm_alone(now) and not now.is_shut_out:
         return replace(typed, offer=Offer.CLEAR_ALARMS)
+    if now.code not in SPACE_CODES or now.is_shut_out:
+        return typed
     does = say("Compacts and defragments the database, then clears the alarm.")
     return replace(typed, offer=Offer.FREE_SPACE, does=does)
 
 
 def _is_alarm_alone(now: Situation) -> bool:
-    """There is room again, only the alarm is left."""
-    return now.code == Code.NO_SPACE and len(now.commands) == 1
+    """The cause is gone, and only the alarm is left."""
+    return all(command.endswith("disarm") for command in now.commands)
 
 
 def _mending(now: Situation) -> Text:
-    if now.code == Code.CORRUPT:
-        return say("Compare the data of the members")
     if _is_alarm_alone(now):
         return say("Clear the alarm")
+    if now.code == Code.CORRUPT:
+        return say("Compare the data of the members")
     return say("Free space in the database")

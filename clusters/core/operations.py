@@ -374,7 +374,7 @@ OPERATIONS: dict[str, OperationRules] = {
         right=Right.CHANGE,
         title=lambda name: say("Free space in {name}", name=name),
         watch=say("Watch the space being freed"),
-        success=say("There is room again, and writing is possible."),
+        success=say("The database is compacted and defragmented, and accepts writes."),
         halfway=say("Defragmented members: {done} of {total}."),
         pauses_watch=False,
     ),

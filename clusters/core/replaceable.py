@@ -32,13 +32,13 @@ def replace_problems(
         yield _problem(
             "last_member",
             say(
-                "{name} is the only member, so no other one has its data. Restore a "
-                "backup as a new cluster.",
+                "{name} is the only member, so no other one has its data. Recover the "
+                "cluster instead.",
                 name=member.name,
             ),
         )
     elif len(others) - len(down) < quorum(len(others)):
-        yield _problem("breaks_quorum", _no_quorum(spec, others, down))
+        yield _problem("breaks_quorum", _no_quorum(others, down))
     elif down and not adds_beside_dead(spec.version):
         yield _problem(
             "other_member_down",
@@ -58,9 +58,7 @@ def replace_problems(
         yield _problem("member_not_lost", text, can_accept=True)
 
 
-def _no_quorum(
-    spec: ClusterSpec, others: Collection[MemberSpec], down: Collection[str]
-) -> Text:
+def _no_quorum(others: Collection[MemberSpec], down: Collection[str]) -> Text:
     """With the way out: what still serves has the data."""
     count = say(
         "{serving} of {voters} other members serving, {needed} needed.",
@@ -70,13 +68,11 @@ def _no_quorum(
     )
     left = [other for other in others if other.name not in down]
     if not left:
-        then = say("Start the other members first, or restore a backup.")
+        then = say("Start the other members first, or recover the cluster.")
         return say("{first} {then}", first=count, then=then)
     then = say(
-        "Start {names} first. If that is impossible, save a snapshot ({command}) and "
-        "restore it as a new cluster.",
+        "Start {names} first. If that is impossible, recover the cluster.",
         names=", ".join(down),
-        command=f"etcdctl --endpoints={spec.endpoint(left[0])} snapshot save backup.db",
     )
     return say("{first} {then}", first=count, then=then)
 

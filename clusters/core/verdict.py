@@ -4,6 +4,7 @@
 alarm or quota blocks writes, and that nothing threatens the data.
 """
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
@@ -11,6 +12,8 @@ from typing import Any
 
 from clusters.core.concern import Code, Concern
 from clusters.core.health import ClusterState, MemberStatus, strength
+from clusters.core.lost import advice_for, cure_for, is_lost
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, quote, say, say_count
 from clusters.core.topology import quorum
 
@@ -36,7 +39,8 @@ class MemberNow:
 
     `error` says why a reachable member does not serve, `advice` how to fix it.
     `is_taken`: another program holds its port. `is_emptied`: it still runs, but its
-    data was deleted. `is_stopped`: a person stopped it.
+    data was deleted. `is_stopped`: a person stopped it. `cause` says why it is
+    down.
     """
 
     name: str
@@ -47,6 +51,7 @@ class MemberNow:
     is_taken: bool = False
     is_emptied: bool = False
     is_stopped: bool = False
+    cause: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -119,6 +124,22 @@ def verdict(
     )
 
 
+def shared_host_note(spec: ClusterSpec) -> Text:
+    """Qualifies "survives 1 more failure" if the quorum depends on a single host."""
+    hosts = Counter(member.host for member in spec.voters if member.counts)
+    size = hosts.total()
+    for host, count in hosts.most_common(1):
+        if count > 1 and size - count < quorum(size):
+            return say(
+                "{count} of {size} members run on the host {host}. If that host fails, "
+                "the cluster loses its quorum.",
+                count=count,
+                size=size,
+                host=host,
+            )
+    return NOTHING
+
+
 def _count(members: Sequence[MemberNow]) -> tuple[ClusterState, Text]:
     size, serving = len(members), sum(member.serves for member in members)
     if serving >= quorum(size):
@@ -173,8 +194,10 @@ def _way_back(
     is_out_of_reach = statuses == {MemberStatus.UNREACHABLE}
     known = (member.advice for member in down if member.advice and not member.is_taken)
     advice = next(known, say("Check the member's last log lines."))
-    if MemberStatus.LOST in statuses:
-        advice = say("A member has lost its data. See the member table for what to do.")
+    serving = sum(member.serves for member in members)
+    if lost := [m.name for m in down if is_lost(m.status, m.cause)]:
+        cure = cure_for(voters=len(members), serving=serving, lost=len(lost))
+        advice = advice_for(cure, ", ".join(lost))
     elif all(member.is_stopped for member in down):
         advice = say("Start it again when you are done; the panel does not.")
     elif MemberStatus.UNSTARTED in statuses:
@@ -188,7 +211,6 @@ def _way_back(
         )
     elif is_out_of_reach and not any(m.serves for m in members):
         advice = say("Check the hosts first, then the members' last log lines.")
-    serving = sum(member.serves for member in members)
     needed = quorum(len(members))
     if serving >= needed or (is_out_of_reach and not serving):
         return advice

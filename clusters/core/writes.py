@@ -159,11 +159,7 @@ def _full(spec: ClusterSpec, report: MemberReport, *, is_defragmented: bool) -> 
                 "(NOSPACE).",
                 **sizes,
             ),
-            advice=say(
-                "Raise the quota ({command}), which also clears the alarm. Or delete "
-                "keys, then free space again.",
-                command=command,
-            ),
+            advice=quota_advice(spec.name, larger_quota(report.db_size, quota)),
         )
     return Failed(
         code=WRITES_BLOCKED,
@@ -190,5 +186,16 @@ def larger_quota(size: int, quota: int) -> int:
 
 
 def raise_quota_command(name: str, size: int, quota: int) -> str:
-    proposed = larger_quota(size, quota)
-    return f"etcdpanel set-options {name} quota_backend_bytes={proposed}"
+    return set_quota_command(name, larger_quota(size, quota))
+
+
+def set_quota_command(name: str, quota: int) -> str:
+    return f"etcdpanel set-options {name} quota_backend_bytes={quota}"
+
+
+def quota_advice(name: str, quota: int) -> Text:
+    return say(
+        "Raise the quota ({command}), which also clears the alarm. Or delete keys, "
+        "then free space again.",
+        command=set_quota_command(name, quota),
+    )

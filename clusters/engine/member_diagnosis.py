@@ -5,7 +5,6 @@ observation until a cause is found. After that it is read at most every 30 s, be
 crashing member is observed every few seconds.
 """
 
-from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -34,11 +33,10 @@ def of_data(
     spec: ClusterSpec,
     member: MemberSpec,
     seen: ObservedCluster,
-    others: Sequence[MemberSpec],
     *,
     hands_off: bool,
 ) -> dict[str, Any]:
-    """The same for one whose data is gone or cannot be read; `others` answer."""
+    """The same for one whose data is gone or cannot be read."""
     host, volume = seen.hosts[member.host], lost.volume_of(spec, member, seen)
     if not host.facts.usable or (volume is not None and not volume.refusal):
         return {}
@@ -49,9 +47,7 @@ def of_data(
     instance = host.instances.get(spec.instance(member))
     if instance is not None and instance.state == RunState.RUNNING:
         return _told(lost.going(spec, member), lost.save_now(spec, member), lost.GOING)
-    others = [other for other in others if other != member]
-    advice = lost.way_out(spec, others, hands_off=hands_off)
-    return _told(lost.why_lost(spec, member), advice, lost.CODE)
+    return _told(lost.why_lost(spec, member), lost.REPLACE, lost.CODE)
 
 
 def _told(why: Text, advice: Text, cause: str) -> dict[str, Any]:

@@ -8,12 +8,13 @@ from typing import Any, NamedTuple
 from django.db import transaction
 from django.utils import timezone
 
+from clusters.core.alarms import advising_quota, corrupt_members
 from clusters.core.belonging import Heard
 from clusters.core.brief import brief
 from clusters.core.concerns import concerns
 from clusters.core.drift import ListDrift, drift, list_drift
 from clusters.core.errors import BackendError
-from clusters.core.health import MemberStatus, member_status
+from clusters.core.health import ClusterState, MemberStatus, member_status
 from clusters.core.identity import as_hex
 from clusters.core.login_concerns import login_concerns
 from clusters.core.lost import GOING, volume_of
@@ -30,7 +31,7 @@ from clusters.core.reached import Reached
 from clusters.core.space import space_of
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
-from clusters.core.verdict import MemberNow, verdict
+from clusters.core.verdict import MemberNow, shared_host_note, verdict
 from clusters.engine import left_behind, orphans, outdated, space_samples, wiring
 from clusters.engine.belonging import hear, known_id
 from clusters.engine.held_data import has_formed, with_data
@@ -38,6 +39,7 @@ from clusters.engine.job import Tools
 from clusters.engine.member_diagnosis import of_data, why_down
 from clusters.engine.observe import observe
 from clusters.engine.odd_ones import odd_ones
+from clusters.engine.quota import proposed_quota
 from clusters.engine.silence import why_silent
 from clusters.engine.steps.health import PROBE_TIMEOUT, endpoint_of, probe_members
 from clusters.models import Cluster, Host, Member, Observation, Operation
@@ -101,7 +103,6 @@ def observe_cluster(
     ours = hear(cluster, spec, seen, said)
     if Observation.began_at(cluster.pk) > max(began, previous):
         return seen  # a newer observation was stored meanwhile
-    answering = [m for m in spec.voters if ours.reports[m.name].reachable]
     members = []
     for row in cluster.members.all():
         member = spec.member(row.name)
@@ -117,7 +118,7 @@ def observe_cluster(
         facts |= why_silent(spec, member, report, instance, driver) or why_down(
             row, status, instance, driver
         )
-        facts |= of_data(spec, member, seen, answering, hands_off=cluster.hands_off)
+        facts |= of_data(spec, member, seen, hands_off=cluster.hands_off)
         if member.is_stopped and not report.reachable:
             facts |= _by_whom(row)
         Observation.keep(status.value, facts, member=row)
@@ -252,6 +253,7 @@ def _now(
         serves=report.serves,
         error=report.error,
         advice=Text.from_json(facts.get("advice")),
+        cause=facts.get("cause", ""),
         is_taken=bool(report.instead),
         is_emptied=status == MemberStatus.STARTED and facts.get("cause") == GOING,
     )
@@ -277,10 +279,14 @@ def _judge(
     found = (*concerns(spec, ours, known, emptied, reached, odd), *login)
     stale = outdated.observe(cluster, spec, seen, ours.reports)
     found = (CONCERN, *found) if stale else found
+    space = space_of(spec, ours.reports)
+    quota = proposed_quota(cluster, space, _revision(ours))
+    found = tuple(advising_quota(concern, spec.name, quota) for concern in found)
     is_whole = all(member.serves for member in members)
     restarts = is_whole or _restarts(cluster)
     judged = verdict(members, found, restarts=restarts)
-    space = space_of(spec, ours.reports)
+    if judged.state == ClusterState.HEALTHY:
+        judged = replace(judged, why=shared_host_note(spec))
     found_drift = drift(spec, seen, ours, known, _next_version(cluster))
     facts = judged.as_json() | {
         "brief": brief(judged, members, found, restarts=restarts).as_json(),
@@ -292,6 +298,8 @@ def _judge(
         "found_id": as_hex(ours.found_id) if ours.found_id else "",
         "drift": [line.as_json() for line in found_drift],
         "odd": odd,
+        "corrupt": corrupt_members(spec, ours.reports),
+        "proposed_quota": quota,
         "authentication": max(
             (r.wants_login for r in ours.reports.values() if r.serves), default=None
         ),

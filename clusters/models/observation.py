@@ -10,6 +10,7 @@ from django.utils import timezone
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.health import MemberStatus
 from clusters.core.outdated import Outdated
 from clusters.models.cluster import Cluster, Member
 from clusters.models.host import Host
@@ -25,8 +26,15 @@ def _only(subject: str) -> Q:
 _ONE_SUBJECT = _only("cluster") | _only("member") | _only("host") | _only("store")
 
 
+def _condition(status: str, facts: dict[str, Any]) -> tuple[Any, ...]:
+    """A member stays `started` when it stops serving, and across a quick restart."""
+    if status != MemberStatus.STARTED:
+        return (status,)
+    return status, facts.get("serves"), facts.get("started_at")
+
+
 class Observation(models.Model):
-    """The latest look at one thing; `since` moves only when `status` changes."""
+    """The latest look at one thing; `since` is when its condition began."""
 
     cluster = models.OneToOneField(
         Cluster, null=True, on_delete=models.CASCADE, related_name="observation"
@@ -81,6 +89,6 @@ class Observation(models.Model):
         )
         if is_new:
             return
-        if row.status != status:
+        if _condition(row.status, row.facts) != _condition(status, facts):
             fresh["since"] = Now()
         cls.objects.filter(pk=row.pk).update(**fresh)

@@ -1,7 +1,7 @@
 """The membership table: what was asked beside what was last seen."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any
@@ -9,8 +9,8 @@ from typing import Any
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.health import MemberStatus
 from clusters.core.identity import known_id
-from clusters.core.lost import is_lost
-from clusters.core.spec import ClusterSpec
+from clusters.core.lost import Cure, advice_for, cure_for, is_lost
+from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import Text
 from clusters.models import Cluster, Member, Observation
 from clusters.queries.texts import evidence, translate
@@ -64,7 +64,35 @@ class MemberRow:
 
 
 def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
-    return tuple(_row(member, spec) for member in cluster.members.all())
+    members = cluster.members.all()
+    voters = [m for m in members if m.counts and m.role != Role.PROXY]
+    cure = cure_for(
+        voters=len(voters),
+        serving=sum(bool(_facts(member).get("serves")) for member in voters),
+        lost=sum(map(_is_lost, voters)),
+    )
+    return tuple(
+        _with_cure(_row(m, spec), cure) if _is_lost(m) else _row(m, spec)
+        for m in members
+    )
+
+
+def _facts(member: Member) -> Mapping[str, Any]:
+    seen: Observation | None = getattr(member, "observation", None)
+    return seen.facts if seen else {}
+
+
+def _is_lost(member: Member) -> bool:
+    seen: Observation | None = getattr(member, "observation", None)
+    if seen is None or seen.facts.get("serves"):
+        return False
+    return is_lost(seen.status, seen.facts.get("cause", ""))
+
+
+def _with_cure(row: MemberRow, cure: Cure) -> MemberRow:
+    """What helps a member without data depends on the other members."""
+    remedy = Remedy.REPLACE if cure == Cure.REPLACE else Remedy.NONE
+    return replace(row, advice=translate(advice_for(cure, row.name)), remedy=remedy)
 
 
 def _row(member: Member, spec: ClusterSpec) -> MemberRow:
@@ -81,7 +109,7 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
         why=translate(Text.from_json(facts.get("why"))),
         advice=translate(Text.from_json(facts.get("advice"))),
         cause=facts.get("cause", ""),
-        remedy=_remedy(seen, facts, spec) if seen else "",
+        remedy=facts.get("remedy", ""),
         evidence=evidence(facts.get("evidence", [])),
         role=facts.get("role", member.role),
         is_leader=facts.get("is_leader", False),
@@ -97,13 +125,6 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
         since=seen.since if seen else None,
         seen_at=seen.seen_at if seen else None,
     )
-
-
-def _remedy(seen: Observation, facts: Mapping[str, Any], spec: ClusterSpec) -> str:
-    """Others can give a lost member's data to a new one."""
-    if facts.get("serves") or not is_lost(seen.status, facts.get("cause", "")):
-        return str(facts.get("remedy", ""))
-    return Remedy.REPLACE if spec.size > 1 else Remedy.NONE
 
 
 def _condition(member: Member, seen: Observation | None) -> str:

@@ -14,6 +14,7 @@ from clusters.core.next_act import next_act
 from clusters.core.reached import Reached
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import say
+from clusters.core.writes import WRITES_BLOCKED
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import COPYING, Kind, State
 from clusters.queries.texts import translate
@@ -41,6 +42,7 @@ class NextAct:
     commands: tuple[str, ...] = ()
     member: str = ""
     operation: str = ""
+    quota: int | None = None
 
 
 def next_acts(
@@ -83,6 +85,7 @@ def _shown(act: Act, operation: str) -> NextAct:
         commands=act.commands,
         member=act.member,
         operation=operation,
+        quota=act.quota,
     )
 
 
@@ -104,8 +107,11 @@ def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
     """How many creates and recent repairs each had, by whether they succeeded."""
     recent = Q(kind=Kind.REPAIR, created_at__gt=Now() - _WINDOW)
     rows = Operation.objects.filter(Q(kind=Kind.CREATE) | recent, cluster__in=clusters)
-    told = rows.values_list("cluster_name", "kind", "state")
-    return Counter((name, kind, state == State.SUCCEEDED) for name, kind, state in told)
+    told = rows.values_list("cluster_name", "kind", "state", "code")
+    return Counter(
+        (name, kind, state == State.SUCCEEDED or code == WRITES_BLOCKED)
+        for name, kind, state, code in told
+    )
 
 
 def _situation(
@@ -134,6 +140,8 @@ def _situation(
         is_held=last is not None and last.paused_at is not None,
         unfinished=_unfinished(cluster, last),
         odd=next(iter(facts.get("odd", ())), ""),
+        corrupt=next(iter(facts.get("corrupt", ())), ""),
+        proposed_quota=facts.get("proposed_quota"),
         repairs=done[name, Kind.REPAIR, True] + done[name, Kind.REPAIR, False],
     )
 

@@ -1,7 +1,7 @@
 """The first page: whether anything is wrong, with which clusters, and what to do."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -33,6 +33,7 @@ from clusters.queries.cluster_rows import (
     row_fields,
     with_observation,
 )
+from clusters.queries.next_acts import next_acts
 from clusters.queries.snapshots import is_old, newest_proven
 from clusters.queries.texts import stored
 from clusters.queries.verdicts import VerdictView, with_state
@@ -143,7 +144,13 @@ def _shown(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
     found = list(rows)
     busy = active_operations({cluster.name for cluster in found})
     pairs = zip(found, row_fields(found, busy), strict=True)
-    return tuple(_row(cluster, row, busy.get(cluster.name)) for cluster, row in pairs)
+    shown = [_row(cluster, row, busy.get(cluster.name)) for cluster, row in pairs]
+    # The same next step as on each cluster's page.
+    acts = next_acts({r.name: r.verdict for r in shown if r.verdict.state in ILL}, busy)
+    return tuple(
+        replace(row, act=acts[row.name].words) if row.name in acts else row
+        for row in shown
+    )
 
 
 def _row(

@@ -170,8 +170,8 @@ WORDINGS: Mapping[str, Wording] = {
     "all_clear_alarms": Wording(
         title=_("Clear the alarms of {name}?"),
         does=_(
-            "Writing is possible again. If the database is still full, "
-            "the next write raises the alarm again."
+            "Disarms the alarms that no longer apply, then checks that the cluster "
+            "accepts writes. The alarm of a full database or a corrupt member stays."
         ),
         button=_("Clear them"),
         icon="bell",

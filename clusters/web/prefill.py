@@ -10,12 +10,14 @@ from django.http import QueryDict
 from django.urls import reverse
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.act import Offer
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.request import ClusterRequest
 from clusters.core.request_fields import CLUSTER_FIELDS, FieldKind
+from clusters.core.writes import WRITES_BLOCKED
 from clusters.models import Operation
 from clusters.models.operation import Kind
-from clusters.queries import OperationProgress, store_list
+from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.web.meeting_fields import PREFIX
 from clusters.web.option_form import as_lines
 from clusters.web.words import Words
@@ -86,10 +88,26 @@ class Link:
 
 
 def ways_out(operation: OperationProgress) -> tuple[Link, ...]:
-    """What can be done about a create that did not succeed, beside the same again."""
+    """What can be done about a failed operation, other than a retry."""
+    if operation.code == WRITES_BLOCKED and operation.cluster_exists:
+        return tuple(_to_more_space(operation.cluster))
     if operation.kind != Kind.CREATE or not operation.can_retry:
         return ()
     return (*_to_stores(operation), _form_again(operation))
+
+
+def _to_more_space(name: str) -> Iterator[Link]:
+    """While the database is still full."""
+    act = cluster_page(name).next_act
+    if act is None or act.offer not in {Offer.FREE_SPACE, Offer.RAISE_QUOTA}:
+        return
+    options = reverse("cluster_options", args=[name])
+    if act.offer == Offer.RAISE_QUOTA:
+        options += f"?options.quota_backend_bytes={act.quota}"
+    else:
+        address = reverse("cluster_free_space", args=[name])
+        yield Link(words=_("Free space…"), address=address)
+    yield Link(words=_("Raise quota…"), address=options)
 
 
 def _form_again(operation: OperationProgress) -> Link:

@@ -35,7 +35,7 @@ def test_nothing_is_said_of_a_healthy_cluster():
 @pytest.mark.parametrize(
     ("status", "cause", "act"),
     [
-        (LOST, "etcd3 lost its data", "Restore the data of etcd3"),
+        (LOST, "etcd3 lost its data", "Replace etcd3"),
         (LOOP, "etcd3 keeps crashing", "Read the log of etcd3"),
         (STOPPED, "etcd3 stopped", "The panel tries to restart etcd3"),
         (UNREACHABLE, "etcd3 does not answer", "Check the host and the log of etcd3"),
@@ -56,7 +56,7 @@ def test_what_the_panel_does_not_restart_is_for_a_person_to_start():
 def test_the_worst_comes_first_and_decides_what_to_do():
     assert words([STARTED, STOPPED, LOST], 1) == (
         "etcd3 lost its data; etcd2 stopped",
-        "Restore the data of etcd3",
+        "Replace etcd3",
     )
 
 

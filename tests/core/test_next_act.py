@@ -12,7 +12,6 @@ from tests import builders
 STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 UNREACHABLE, CRASH_LOOP = MemberStatus.UNREACHABLE, MemberStatus.CRASH_LOOP
 LOST = MemberStatus.LOST
-FIRST = "127.0.0.1:23791"
 SPACE = "Free space in the database"
 
 
@@ -78,20 +77,12 @@ def test_a_lost_member_is_replaced_while_the_others_have_a_quorum():
     assert str(found.words) == "Replace etcd3"
 
 
-def test_of_lost_data_what_others_have_is_saved_first():
+def test_a_cluster_that_lost_most_of_its_data_is_recovered():
     found = act(STARTED, LOST, LOST, state="no_quorum")
-    assert found.offer == Offer.TYPE
-    assert str(found.words) == "Save a snapshot of etcd1"
-    assert found.commands == (f"etcdctl --endpoints={FIRST} snapshot save backup.db",)
-    found = act(STARTED, LOST, LOST, state="no_quorum", wants_login=True)
-    assert found.commands == (
-        f"etcdctl --endpoints={FIRST} --user=root snapshot save backup.db",
-    )
+    assert found.offer == Offer.RECOVER
+    assert str(found.words) == "Recover the cluster from etcd1"
     found = act(LOST, LOST, LOST, state="no_quorum")
-    assert (found.offer, str(found.words)) == (
-        Offer.MEMBER,
-        "Restore the data of etcd1",
-    )
+    assert (found.offer, str(found.words)) == (Offer.RECOVER, "Recover the cluster")
 
 
 def test_damaged_data_is_as_good_as_lost():
@@ -211,8 +202,12 @@ def test_of_one_that_runs_without_its_files_a_snapshot_is_saved():
         STARTED,
         code=Code.DATA_REMOVED,
         causes={"etcd2": "data_removed"},
+        wants_login=True,
     )
     assert str(found.words) == "Save a snapshot of etcd2"
+    assert found.commands == (
+        "etcdctl --endpoints=127.0.0.1:23792 --user=root snapshot save backup.db",
+    )
 
 
 def test_each_concern_that_makes_a_cluster_ill_has_an_act():
@@ -229,4 +224,4 @@ def test_each_concern_that_makes_a_cluster_ill_has_an_act():
         )
         assert found is not None, code
         mends = {Offer.TYPE, Offer.ACCEPT, Offer.FREE_SPACE, Offer.CLEAR_ALARMS}
-        assert found.offer in mends
+        assert found.offer in {*mends, Offer.ADOPT}

@@ -63,7 +63,7 @@ def test_nothing_is_promised_that_the_panel_will_not_do():
     *_, do = words([STARTED, STARTED, MemberStatus.CRASH_LOOP], 2)
     assert do == "Check the member's last log lines."
     *_, do = words([STARTED, STARTED, LOST], 2)
-    assert do == "A member has lost its data. See the member table for what to do."
+    assert do == "Replace etcd3: a new member copies the data from the others."
 
 
 def test_what_the_last_lines_of_a_member_ask_for_is_said_of_the_cluster():
@@ -95,8 +95,9 @@ def test_without_a_quorum_each_member_is_told_apart():
 def test_a_quorum_that_is_lost_with_its_data_has_a_way_out_too():
     *_, do = words([STARTED, LOST, LOST], 0)
     assert do == (
-        "Writes are blocked until 2 members serve again. A member has lost its data. "
-        "See the member table for what to do."
+        "Writes are blocked until 2 members serve again. Recover the cluster: too few "
+        "members have their data to form a quorum. If the data is only unmounted or "
+        "moved, put it back instead."
     )
 
 
@@ -150,7 +151,7 @@ def test_a_threat_and_a_member_that_is_down_are_both_told():
         "etcd3 (its data is gone)."
     )
     assert do == (
-        "Make room. A member has lost its data. See the member table for what to do."
+        "Make room. Replace etcd3: a new member copies the data from the others."
     )
 
 

@@ -77,14 +77,18 @@ def test_what_mends_it_stands_below_the_verdict(manage, running):
         "degraded",
         {
             "what": say("It is full.").as_json(),
+            "code": "no_space",
             "commands": ["etcdctl defrag", "etcdctl alarm disarm"],
             "notes": [note | {"commands": []}],
             "drift": [say("connect etcd1").as_json()],
         },
         cluster=Cluster.objects.get(),
     )
-    assert manage("show_cluster", "a").out.splitlines()[:5] == [
+    assert manage("show_cluster", "a").out.splitlines()[:8] == [
         "a: degraded. It is full.",
+        "Next step: Free space in the database",
+        "    etcdpanel free-space a",
+        "With etcdctl:",
         "    etcdctl defrag",
         "    etcdctl alarm disarm",
         "auth_on: A login.",
@@ -98,7 +102,7 @@ def test_why_a_member_is_down_stands_below_the_table(manage, running):
     row = Cluster.objects.get().members.get(name="etcd3")
     Observation.keep("crash_loop", facts, member=row)
     out = manage("show_cluster", "a").out
-    assert "\netcd3: Its data is damaged. Restore it.\n" in out
+    assert "\netcd3: Its data is damaged. Replace etcd3: a new member" in out
 
 
 def test_another_id_is_accepted_by_a_command(manage, running):

@@ -105,7 +105,11 @@ def test_a_row_says_the_cause_and_the_next_step_in_short(docker, observe):
     short = Brief(say("etcd3 stopped"), say("Start it"))
     facts("a", brief=short.as_json(), db_size=20_480)
     (row,) = queries.overview().rows
-    assert (row.cause, row.act, row.db_size) == ("etcd3 stopped", "Start it", 20_480)
+    assert (row.cause, row.act, row.db_size) == (
+        "etcd3 stopped",
+        "Find out why etcd3 does not serve",
+        20_480,
+    )
 
 
 def test_what_an_earlier_panel_saw_is_told_in_its_words(docker, observe):
@@ -212,7 +216,7 @@ def test_an_empty_panel_has_one_empty_page(db):
 
 
 @pytest.mark.parametrize(
-    ("sort", "most"), [("state", 5), ("version", 6), ("host", 5), ("backup", 5)]
+    ("sort", "most"), [("state", 9), ("version", 10), ("host", 9), ("backup", 9)]
 )
 def test_many_clusters_take_as_many_questions_as_few(
     docker, observe, django_assert_max_num_queries, sort, most

@@ -43,6 +43,15 @@ def test_lines_arrive_until_it_is_done(visitor):
     assert not page.root.id("check").has("data-poll")
 
 
+def test_hosts_without_the_image_are_not_called_ready(visitor):
+    visitor.post("/clusters/new/check/", visitor.answers())
+    absent = found(FindingLevel.NOTE, "It will be pulled.") | {"code": "image_absent"}
+    Check.objects.update(state="done", lines=[absent])
+    page = visitor.get(f"/clusters/new/check/{Check.objects.get().pk}/")
+    assert "A download is needed first" in page.text
+    assert "The hosts are ready" not in page.text
+
+
 def test_nothing_is_looked_at_for_a_form_that_is_wrong(visitor):
     page = visitor.post("/clusters/new/check/", visitor.answers(name="Bad"))
     assert not Check.objects.exists()

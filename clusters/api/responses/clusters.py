@@ -71,7 +71,7 @@ class NextActAnswer(Answer):
 
     offer = CharField(
         help_text="How it is done: nothing, watch, resume, retry, accept, delete, "
-        "adopt, replace, start, "
+        "adopt, replace, recover, start, raise_quota, "
         "free_space, clear_alarms, hosts, member or type (a command)."
     )
     words = CharField(help_text="The act, as a short phrase.")
@@ -80,6 +80,9 @@ class NextActAnswer(Answer):
     member = CharField(help_text="Member that it is about; otherwise empty.")
     operation = CharField(
         help_text="ID of the operation to watch or to retry; otherwise empty."
+    )
+    quota = IntegerField(
+        allow_null=True, help_text="With raise_quota: the proposed quota in bytes."
     )
 
 

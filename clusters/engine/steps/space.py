@@ -49,7 +49,7 @@ class Compact(Handler):
             return _nobody(job)
         if dropped := job.made.get("compacted"):
             text = say("revisions before {revision} are dropped", revision=dropped)
-            return Done(message=text)
+            return Done(message=text, result={"revision": int(dropped)})
         return None
 
     def act(self, job: Job, seen: Asked | None) -> None:

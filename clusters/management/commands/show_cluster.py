@@ -13,6 +13,7 @@ from django.utils.translation import gettext_noop
 from clusters import queries
 from clusters.core.text import say
 from clusters.management.asking import Exit, PanelCommand
+from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
 from clusters.queries import ClusterPage, DatabaseSpace
 from clusters.queries.texts import translate
@@ -92,7 +93,7 @@ def _how_it_is(page: ClusterPage) -> Iterator[str]:
     verdict = page.verdict
     yield _state_of(page.name, verdict.state, verdict.what)
     yield from filter(None, (verdict.why, verdict.do))
-    yield from _indented(verdict.commands)
+    yield from next_step_lines(page)
     if page.outdated:
         adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))

@@ -1,0 +1,27 @@
+"""Propose a larger quota once compaction and defragmentation cannot free space."""
+
+from clusters.core.alarms import NEARLY_FULL
+from clusters.core.plan import StepKind
+from clusters.core.space import Space
+from clusters.core.writes import larger_quota
+from clusters.models import Cluster, StepRecord
+
+# A database that has just been defragmented still has a few free pages.
+_DEFRAGMENTED = 0.98
+
+
+def proposed_quota(cluster: Cluster, space: Space | None, revision: int) -> int | None:
+    """None unless the database is nearly full of current keys.
+
+    Old revisions count as in use, so this is only known while no key has changed since
+    the panel's last compaction.
+    """
+    if space is None or space.quota is None:
+        return None
+    if space.in_use < max(NEARLY_FULL * space.quota, _DEFRAGMENTED * space.size):
+        return None
+    steps = StepRecord.objects.filter(operation__cluster=cluster, kind=StepKind.COMPACT)
+    last = steps.order_by("operation__created_at").last()
+    if last is None or last.result.get("revision") != revision:
+        return None
+    return larger_quota(space.size, space.quota)

@@ -1,0 +1,130 @@
+"""Success means that writes work, and requests are decided on the current state."""
+
+import pytest
+
+from clusters.etcd.compat import etcdrpc, grpc, open_client
+from tests.etcd.test_write_check import activate
+from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.meeting import version
+from tests.scenarios.panels import etcds_of
+from tests.up.panels import until
+
+pytestmark = pytest.mark.guarantee
+
+MIB = 1024**2
+QUOTA = 16 * MIB
+
+
+def create(met, name, host="local", line="3.6", size=3):
+    options = {"quota_backend_bytes": QUOTA}
+    body = met.body(
+        "static", host, name, size=size, version=version(line), options=options
+    )
+    ask(met.driven, "POST", "/clusters/", body)
+    return endpoints(met.driven, name)[0]
+
+
+def accepts(endpoint, key="key"):
+    """Whether a put of 500 KB is accepted; a timeout is retried."""
+    host, _, port = endpoint.rpartition(":")
+    request = etcdrpc.PutRequest(key=key.encode(), value=b"x" * 500_000)
+
+    def attempt():
+        try:
+            with open_client(host, int(port), 60) as client:
+                client.kvstub.Put(request)
+        except grpc.RpcError as error:
+            return None if error.code().name == "UNAVAILABLE" else "refused"
+        return "accepted"
+
+    return until(attempt) == "accepted"
+
+
+def blocked(driven, path, body=None):
+    status, answer = driven.ask("POST", path, body or {})
+    assert status == 202, answer
+    ended = driven.ended(answer["operation"])
+    assert (ended["state"], ended["code"]) == ("failed", "writes_blocked"), ended
+    return ended
+
+
+def next_step(driven, name, offer):
+    def act():
+        return driven.get(f"/clusters/{name}/")["next_act"] or {}
+
+    return until(lambda: (found := act()).get("offer") == offer and found, tell=act)
+
+
+def test_free_space_shrinks_every_member(met, name):
+    endpoint = create(met, name, "docker", "3.7")
+    assert not all(accepts(endpoint) for _ in range(200))
+    assert (
+        "free-space" in blocked(met.driven, f"/clusters/{name}/clear-alarms/")["advice"]
+    )
+
+    ask(met.driven, "POST", f"/clusters/{name}/free-space/", {})
+    assert all(member["db_size"] < 4 * MIB for member in met.driven.started(name))
+    assert accepts(endpoint)
+
+
+def test_a_database_full_of_current_keys_needs_a_larger_quota(met, name):
+    driven, path = met.driven, f"/clusters/{name}/"
+    endpoint = create(met, name, line="3.5", size=1)
+    assert not all(accepts(endpoint, f"key{number}") for number in range(200))
+
+    assert "Nothing to reclaim" in blocked(driven, f"{path}free-space/")["explanation"]
+    quota = next_step(driven, name, "raise_quota")["quota"]
+    ask(driven, "PATCH", path, {"options": {"quota_backend_bytes": quota}})
+    assert accepts(endpoint)
+
+
+def test_a_corrupt_alarm_stays_until_its_member_is_replaced(met, name):
+    driven, path = met.driven, f"/clusters/{name}"
+    endpoint = create(met, name)
+    activate(endpoint, "CORRUPT", int(driven.members(name)[1]["id"], 16))
+
+    assert (
+        f"replace-member {name} etcd2"
+        in blocked(driven, f"{path}/clear-alarms/")["advice"]
+    )
+    assert next_step(driven, name, "replace")["member"] == "etcd2"
+    ask(
+        driven,
+        "POST",
+        f"{path}/members/etcd2/replace/",
+        {"accept": ["member_not_lost"]},
+    )
+    assert accepts(endpoint)
+
+
+def test_a_new_cluster_drops_the_alarms_of_its_snapshot(met, name):
+    driven = met.driven
+    endpoint = create(met, name, size=1)
+    for kind in ("NOSPACE", "CORRUPT"):
+        activate(endpoint, kind, int(driven.members(name)[0]["id"], 16))
+    ask(driven, "POST", f"/clusters/{name}/snapshots/", {})
+    snapshot = driven.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
+    driven.succeeded(driven.delete(name))
+
+    ask(
+        driven,
+        "POST",
+        f"/snapshots/{snapshot}/restore/",
+        {"name": name, "hosts": ["local"]},
+    )
+    assert accepts(endpoints(driven, name)[0])
+
+
+def test_a_stop_right_after_a_failure_is_refused(met, name):
+    driven = met.driven
+    create(met, name)
+    driven.started(name)
+    (member,) = [
+        p for p in etcds_of(driven.panel, name) if "--name=etcd3" in p.cmdline()
+    ]
+    member.suspend()
+    try:
+        status, answer = driven.ask("POST", f"/clusters/{name}/members/etcd2/stop/", {})
+    finally:
+        member.resume()
+    assert answer.get("code") == "breaks_quorum", (status, answer)
