@@ -2,24 +2,17 @@
 where it was moved or restored to."""
 
 import json
-import shutil
-import tarfile
-from datetime import UTC, datetime
 
 import pytest
 
 from tests.promises.home import (
-    MOVED,
     PLACE,
-    Remembering,
-    alone,
-    end_members,
     etcdctl,
     instances,
-    panel_at,
     story,
 )
-from tests.promises.stored import PROMISES, SAFELY, promised
+from tests.promises.opening import open_home, seen
+from tests.promises.stored import PROMISES, promised
 from tests.scenarios.losing import lose, may_be_replaced
 from tests.scenarios.panels import etcds_of
 from tests.up.panels import until
@@ -36,18 +29,8 @@ def left(request):
 @pytest.fixture(scope="module")
 def opened(left):
     """Today's panel on the home, asked with the token from then."""
-    with alone():
-        shutil.rmtree(MOVED, ignore_errors=True)
-        with tarfile.open(PROMISES / f"{left['home']}.tar.xz") as packed:
-            packed.extractall(MOVED, **SAFELY)
-        panel = panel_at(MOVED)
-        try:
-            yield Remembering(panel.start(), left["api_token"])
-        finally:
-            panel.command("stop")
-            panel.end()
-            end_members(panel)
-            shutil.rmtree(MOVED)
+    with open_home(left["home"]) as driven:
+        yield driven
 
 
 @pytest.fixture(scope="module")
@@ -59,24 +42,19 @@ def repaired(opened, left):
     return opened
 
 
-def seen(panel, name):
-    """The verdict of a look from now on, not of one that was stored."""
-    asked = datetime.now(UTC).isoformat()
-    page = until(lambda: looked_at(panel, name, asked))
-    return page["verdict"]["state"]
-
-
-def looked_at(panel, name, since):
-    page = panel.get(f"/clusters/{name}/")
-    return page if (page["seen_at"] or "") > since else None
-
-
 def test_clusters_tokens_and_history_are_as_they_were_left(repaired, left):
     today = story(repaired)
 
     assert today["clusters"] == left["clusters"]
     assert today["tokens"] == left["tokens"]
-    assert left["operations"].items() <= today["operations"].items()
+    # Scheduled snapshots and test restores leave the history after ten minutes.
+    lasting = {
+        pk: operation
+        for pk, operation in left["operations"].items()
+        if not {"snapshot_due", "prove_due"}
+        & {line[-1] for line in operation["events"]}
+    }
+    assert lasting.items() <= today["operations"].items()
 
 
 def test_the_same_members_go_on_with_their_data(repaired, left):

@@ -1,0 +1,70 @@
+"""Unpacks a recorded home and starts today's panel on it."""
+
+import re
+import shutil
+import sqlite3
+import tarfile
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from datetime import UTC, datetime
+from pathlib import Path
+
+from tests.promises.home import (
+    DESTINATION,
+    MOVED,
+    Remembering,
+    alone,
+    end_members,
+    panel_at,
+)
+from tests.promises.stored import PROMISES, SAFELY, promised
+from tests.up.panels import until
+
+
+@contextmanager
+def open_home(name: str) -> Iterator[Remembering]:
+    """At another path than it was recorded at, with the API token from then."""
+    recorded = promised(f"{name}.json")
+    with alone():
+        _remove()
+        with tarfile.open(PROMISES / f"{name}.tar.xz") as packed:
+            packed.extractall(MOVED, **SAFELY)
+        panel = panel_at(MOVED)
+        if "backups" in recorded:
+            (MOVED / "destination").rename(DESTINATION)
+            _date_restore_today(panel.home.database)
+        try:
+            yield Remembering(panel.start(), recorded["api_token"])
+        finally:
+            panel.command("stop")
+            panel.end()
+            end_members(panel)
+            _remove()
+
+
+def _remove() -> None:
+    for folder in (MOVED, DESTINATION):
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def _date_restore_today(database: Path) -> None:
+    """A restore can be undone for 7 days, and the recording is used for longer."""
+    now = f'"since": "{datetime.now(UTC).isoformat()}"'
+    with closing(sqlite3.connect(database)) as wire, wire:
+        wire.create_function("today", 1, lambda v: re.sub('"since": "[^"]+"', now, v))
+        wire.execute(
+            "UPDATE clusters_cluster"
+            " SET old_data = today(old_data), earlier = today(earlier)"
+            " WHERE old_data != '[]'"
+        )
+
+
+def seen(panel: Remembering, name: str) -> str:
+    """The state of a cluster by a new health check, not by a stored one."""
+    asked = datetime.now(UTC).isoformat()
+
+    def fresh():
+        page = panel.get(f"/clusters/{name}/")
+        return page if (page["seen_at"] or "") > asked else None
+
+    return until(fresh)["verdict"]["state"]
