@@ -430,5 +430,7 @@ def _show(
         "may_hold": bool((back := OPERATIONS[asked.kind].way_back) and back.one),
         "sizes": SIZES,
     }
-    template = "_change_preview.html" if is_part(request) else "change.html"
-    return render(request, f"clusters/{template}", context, status=status)
+    template = (
+        "clusters/_change_preview.html" if is_part(request) else "clusters/change.html"
+    )
+    return render(request, template, context, status=status)

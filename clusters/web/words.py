@@ -219,6 +219,7 @@ WARNINGS: Mapping[str, Words] = {
     "exceeds_quota": _("a cluster that refuses writes"),
     "disables_authentication": _("that authentication is turned off"),
     "from_snapshot": _("that writes since the snapshot are gone"),
+    "upgrade_with_auth": _("an upgrade that etcd does not support"),
     "login_untested": _("a login that nobody has tried"),
     "image_release_untold": _("an image whose tag does not tell its release"),
 }

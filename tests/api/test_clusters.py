@@ -320,6 +320,9 @@ def test_the_database_is_told_with_its_samples(api, create):
         **space,
         "free": 200,
         "full_at": None,
+        "compaction_note": "Auto-compaction is off: old revisions fill the database "
+        "unless a client such as Kubernetes compacts them. Set "
+        "auto_compaction_retention, for example to 1h.",
         "outlook": "",
         "day": [{"at": "2026-01-01T00:00:00Z", "size": 290, "in_use": 90}],
         "month": [],
