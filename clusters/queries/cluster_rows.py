@@ -14,7 +14,11 @@ from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE
-from clusters.queries.cluster_warnings import ClusterWarning, cluster_warnings
+from clusters.queries.cluster_warnings import (
+    ClusterWarning,
+    cluster_warnings,
+    storage_state,
+)
 from clusters.queries.next_acts import NextAct, next_acts
 from clusters.queries.texts import translate
 from clusters.queries.verdicts import FRESH, VerdictView, verdict_of, with_state
@@ -84,7 +88,7 @@ def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     rows = Cluster.objects.select_related(
         "observation", "created_by", "snapshot_schedule"
     )
-    rows = rows.annotate(is_fresh=FRESH)
+    rows = rows.annotate(is_fresh=FRESH, **storage_state())
     return rows.prefetch_related(Prefetch("members", members))
 
 

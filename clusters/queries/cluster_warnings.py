@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
-from django.db.models import Max
+from django.db.models import Max, Subquery
 from django.utils import timezone
 
 from clusters.core.health import ClusterState
@@ -94,22 +94,27 @@ def _overdue_backups(clusters: Sequence[Cluster]) -> Found:
             yield cluster, _warning("backup_overdue", say("backup overdue"), what, do)
 
 
+def storage_state() -> dict[str, Subquery]:
+    """Annotations for `_storage_problems`, which saves it a query of its own."""
+    panel = Installation.objects.all()
+    since = timezone.now() - FOREIGN_FOLDER_SHOWN
+    recent = panel.filter(foreign_folder_seen_at__gt=since)
+    return {
+        "foreign_folder": Subquery(recent.values("foreign_folder_location")),
+        "snapshot_warnings": Subquery(panel.values("snapshot_warnings")),
+    }
+
+
 def _storage_problems(clusters: Sequence[Cluster]) -> Found:
     """What workers have recorded about the snapshot folder, retention and the cap."""
-    panel = Installation.objects.first()
-    if panel is None:
-        return
-    seen_at = panel.foreign_folder_seen_at
-    if seen_at and timezone.now() - seen_at < FOREIGN_FOLDER_SHOWN:
-        error = ForeignFolderError(panel.foreign_folder_location)
-        label = say("wrong snapshot folder")
-        found = _warning(error.code, label, error.text, error.advice)
-        yield from ((cluster, found) for cluster in clusters if not cluster.serves)
-    for code, texts in MESSAGES.items():
-        affected = panel.snapshot_warnings.get(code, {})
-        yield from (
-            (c, _warning(code, *texts)) for c in clusters if str(c.pk) in affected
-        )
+    for cluster in clusters:
+        if location := getattr(cluster, "foreign_folder", None):
+            error, label = ForeignFolderError(location), say("wrong snapshot folder")
+            yield cluster, _warning(error.code, label, error.text, error.advice)
+        recorded = getattr(cluster, "snapshot_warnings", None) or {}
+        for code, texts in MESSAGES.items():
+            if str(cluster.pk) in recorded.get(code, ()):
+                yield cluster, _warning(code, *texts)
 
 
 def _destination_problems(clusters: Sequence[Cluster]) -> Found:

@@ -26,16 +26,16 @@ def test_without_credentials_nothing_is_upgraded_or_deleted_unasked(met, host, n
     called(endpoint, None, lambda client: client.put("key-1", "x"))
     called(endpoint, None, turn_on)
 
-    retry = rejected(driven, "POST", f"{path}upgrade/", {"version": version("3.6")})
+    upgrade = rejected(driven, "POST", f"{path}upgrade/", {"version": version("3.6")})
     assert driven.get(path)["version"] == version("3.5")
-    ask(driven, "POST", f"{retry}?snapshot=false")
-    assert driven.get(path)["version"] == version("3.6")
-
-    retry = rejected(driven, "DELETE", f"{path}?confirm={name}&snapshot=true")
+    delete = f"{path}?confirm={name}&snapshot=true"
+    rejected(driven, "DELETE", delete)
     called(endpoint, FIRST, lambda client: client.put("key-2", "x"))
     assert keys(driven, name, FIRST) == {b"key-1", b"key-2"}
     assert set_login(driven, name, FIRST)[0] == 200
-    ask(driven, "POST", retry)
+    ask(driven, "POST", f"{upgrade}?snapshot=false")
+    assert driven.get(path)["version"] == version("3.6")
+    ask(driven, "DELETE", delete)
     (final,) = driven.get(f"/snapshots/?cluster={name}")["results"]
     assert (final["reason"], final["expires_at"]) == ("before_delete", None)
     assert (final["keys"], final["is_there"]) == (2, False)
