@@ -40,6 +40,7 @@ from clusters.core.plan.restoring import (
     plan_proof,
     plan_restore,
     restored,
+    with_revision_choice,
     with_snapshot,
 )
 from clusters.core.plan.snapshots import plan_snapshot, with_copy_first
@@ -164,6 +165,7 @@ class OperationRules:
 OPERATIONS: dict[str, OperationRules] = {
     "create": OperationRules(
         planner=plan_create,
+        target=with_revision_choice,
         deadline_minutes=45,  # a pull over a slow line is the most of it
         right=Right.ADD,
         title=lambda name: say("Create {name}", name=name),

@@ -77,13 +77,22 @@ class ClusterRequest:
     member_aliases: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     snapshot: str = ""
     preferred_ports: tuple[tuple[int, int], ...] = ()
+    # Continue above the revisions of the snapshot's deleted cluster.
+    raise_revision: bool = False
 
     def as_json(self) -> dict[str, Any]:
         """Without what came later it is what it was before, and has the same hash."""
         whole = asdict(self)
         if not self.preferred_ports:
             del whole["preferred_ports"]
-        later = ("member_aliases", "memory", "cpus", "labels", "snapshot")
+        later = (
+            "member_aliases",
+            "memory",
+            "cpus",
+            "labels",
+            "snapshot",
+            "raise_revision",
+        )
         return {k: value for k, value in whole.items() if value or k not in later}
 
     @classmethod

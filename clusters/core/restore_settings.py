@@ -29,6 +29,7 @@ class RestoreSettings:
     client_ports: Sequence[int] = ()
     peer_ports: Sequence[int] = ()
     options: Changes = field(default_factory=dict)
+    raise_revision: bool = True
 
     @classmethod
     def from_values(cls, values: Mapping[str, Any]) -> Self:
@@ -44,6 +45,7 @@ class RestoreSettings:
         return replace(
             request,
             version=version,
+            raise_revision=request.raise_revision and self.raise_revision,
             image=_image_for(request.image, version),
             size=request.size if self.size is None else self.size,
             client_ports=tuple(self.client_ports),
@@ -54,7 +56,8 @@ class RestoreSettings:
     def refuse_in_place(self) -> None:
         """A restore in place would ignore them, so SpecError if any is set."""
         text = say("This applies to a new cluster only, not to a restore in place.")
-        if names := [f.name for f in fields(self) if getattr(self, f.name)]:
+        own = (f.name for f in fields(self) if f.name != "raise_revision")
+        if names := [name for name in own if getattr(self, name)]:
             raise SpecError(
                 [Problem(field=n, code="new_cluster_only", text=text) for n in names]
             )

@@ -107,7 +107,8 @@ def _settled(
             spec = settle_ports(journal, cluster, spec, tools)
         with suppress(BackendError):
             spec = settle_subnet(cluster, spec, tools)
-    return with_fresh_token(spec)
+    operation = journal.operation
+    return operation.rules.target(with_fresh_token(spec), operation.request)
 
 
 def is_new(seen: ObservedCluster) -> bool:

@@ -61,17 +61,18 @@ def refuse_with_quorum(old: Job) -> None:
         )
 
 
-def highest_revision(old: Job) -> int:
-    """The highest revision that the cluster is known to have served.
+def highest_revision(old: Job, source: Manifest | None) -> int:
+    """The highest revision that the cluster, or that of `source`, has served.
 
     Any one source can be missing: members may be gone, snapshots deleted, and the last
     restore not yet observed.
     """
     cluster = Cluster.objects.get(name=old.spec.name)
     observed = Observation.objects.filter(cluster=cluster).first()
-    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
+    uuids = [str(cluster.pk), *([source.cluster_uuid] if source else [])]
+    snapshots = Snapshot.objects.filter(cluster_uuid__in=uuids)
     restores = StepRecord.objects.filter(
-        operation__cluster=cluster, kind=StepKind.KEEP_DATA
+        kind=StepKind.KEEP_DATA, result__cluster__in=uuids
     )
     return max(
         Reached.of(observed.facts if observed else {}).revision,

@@ -59,6 +59,7 @@ def request_like(
             "cluster_token": f"{name}-{stamp}"[:128],
             "snapshot": row.key,
             "preferred_ports": _old_ports(row),
+            "raise_revision": _is_deleted(row) and not taken.uploaded,
         }
     )
 
@@ -69,10 +70,15 @@ def default_request(snapshot_id: UUID) -> ClusterRequest:
     return request_like(row, row.cluster_name, (), ())
 
 
+def _is_deleted(row: Snapshot) -> bool:
+    """Then the new cluster takes the old one's place, and its clients."""
+    same_name = Cluster.objects.filter(name=row.cluster_name)
+    return row.cluster_uuid not in map(str, same_name.values_list("pk", flat=True))
+
+
 def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
     """The ports of the snapshot's cluster, if that was deleted."""
-    same_name = Cluster.objects.filter(name=row.cluster_name)
-    if row.cluster_uuid in map(str, same_name.values_list("pk", flat=True)):
+    if not _is_deleted(row):
         return ()
     pairs = row.manifest.get("ports") or _planned_ports(row)
     if not isinstance(pairs, list) or not all(map(_is_port_pair, pairs)):

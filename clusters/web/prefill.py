@@ -14,12 +14,14 @@ from clusters.core.act import Offer
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.request import ClusterRequest
 from clusters.core.request_fields import CLUSTER_FIELDS, FieldKind
+from clusters.core.revisions import CANNOT_RAISE
 from clusters.core.writes import WRITES_BLOCKED
 from clusters.models import Operation
 from clusters.models.operation import Kind
 from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.web.meeting_fields import PREFIX
 from clusters.web.option_form import as_lines
+from clusters.web.restore_links import keep_revision_url
 from clusters.web.words import Words
 
 # These are sent once for each value.
@@ -91,6 +93,9 @@ def ways_out(operation: OperationProgress) -> tuple[Link, ...]:
     """What can be done about a failed operation, other than a retry."""
     if operation.code == WRITES_BLOCKED and operation.cluster_exists:
         return tuple(_to_more_space(operation.cluster))
+    if operation.code == CANNOT_RAISE and operation.can_retry:
+        words = _("Continue without raising the revision…")
+        return (Link(words=words, address=keep_revision_url(operation)),)
     if operation.kind != Kind.CREATE or not operation.can_retry:
         return ()
     return (*_to_stores(operation), _form_again(operation))

@@ -102,7 +102,7 @@ class RestoreBody(StrictSerializer):
     raise_revision = Flag(
         default=True,
         help_text="Count on far above the old revisions, so that clients with a watch "
-        "notice the restore. In place only.",
+        "notice the restore. In place, or when the snapshot's cluster was deleted.",
     )
 
     def new_cluster_settings(self) -> RestoreSettings:

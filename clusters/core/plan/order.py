@@ -46,7 +46,11 @@ AFTER: dict[StepKind, tuple[_Rule, ...]] = {
         (StepKind.JOIN_NETWORK, Scope.EVERY),
     ),
     StepKind.CREATE_VOLUME: (*_CHECKED, _PULLED),
-    StepKind.RESTORE_DATA: (*_CHECKED, _PULLED),
+    StepKind.RESTORE_DATA: (
+        *_CHECKED,
+        _PULLED,
+        (StepKind.PREPARE_RESTORE, Scope.EVERY),
+    ),
     StepKind.CREATE_MEMBER: (
         *_CHECKED,
         _PULLED,
@@ -83,7 +87,7 @@ AFTER: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.COPY_FIRST: (),
     StepKind.PROVE_SNAPSHOT: (),
     StepKind.KEEP_DATA: (),
-    StepKind.PREPARE_RESTORE: (),
+    StepKind.PREPARE_RESTORE: (*_CHECKED, _PULLED),
     StepKind.SAVE_EARLIER_DATA: (),
     StepKind.SAVE_RUNNING_DATA: (),
     StepKind.RESCUE_DATA: (),

@@ -109,6 +109,9 @@ def _creation(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     for host in spec.hosts:
         yield from _host_steps(spec, host, observed)
     yield from checking_steps(spec)
+    if spec.raises_revision:
+        cause = say("clients of the deleted cluster may reconnect")
+        yield Step(kind=StepKind.PREPARE_RESTORE, target=spec.name, cause=cause)
     yield from meeting_steps(spec, observed)
     for member in spec.members:
         yield from _member_steps(spec, member, observed.hosts.get(member.host))

@@ -27,6 +27,11 @@ def with_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     return replace(spec, snapshot=request["snapshot"])
 
 
+def with_revision_choice(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+    """A new cluster, and whether it raises its snapshot's revision."""
+    return replace(spec, raises_revision=request.get("raise_revision", False))
+
+
 def plan_proof(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """On a host that answers, if any does."""
     usable = (name for name, host in observed.hosts.items() if host.facts.usable)

@@ -1,16 +1,17 @@
 """Steps that test a snapshot, or let a cluster go on with one."""
 
 import time
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 
+from clusters.core.errors import BackendError
 from clusters.core.flags import restore_flags
 from clusters.core.names import LABEL
 from clusters.core.observed import ObjectSeen
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.proof import judged_proof, proof_of
-from clusters.core.revisions import revision_bump
+from clusters.core.revisions import CANNOT_RAISE, revision_bump
 from clusters.core.snapshots import Manifest
 from clusters.core.text import say
 from clusters.drivers.base import Restoring
@@ -44,6 +45,12 @@ class PrepareRestore(Handler):
     def judge(self, job: Job, seen: object) -> Outcome | None:
         if not seen:
             return _away(job)
+        if CANNOT_RAISE in job.made:
+            text = say(
+                "This etcdutl cannot raise the revision. Restart all clients of the "
+                "deleted cluster."
+            )
+            return Done(message=text, result={CANNOT_RAISE: True})
         if _PREPARED not in job.made:
             return None
         highest = int(job.made[_PREPARED])
@@ -51,12 +58,18 @@ class PrepareRestore(Handler):
         return Done(message=text, result={HIGHEST: highest})
 
     def act(self, job: Job, seen: object) -> None:
-        for host in job.spec.hosts:
-            ensure_etcdutl(job, host)
+        try:
+            for host in job.spec.hosts:
+                ensure_etcdutl(job, host)
+        except BackendError as error:
+            if job.formed or error.code != CANNOT_RAISE:
+                raise
+            job.made[CANNOT_RAISE] = error.code  # a new cluster replaces nothing
+            return
         old = with_old_members(job)
         if Operation.objects.filter(pk=job.operation, kind=Kind.RECOVER).exists():
             refuse_with_quorum(old)
-        job.made[_PREPARED] = str(highest_revision(old))
+        job.made[_PREPARED] = str(highest_revision(old, snapshot_of(job)))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -96,8 +109,10 @@ class RestoreData(Handler):
             return
         if seen.seen is not None and _is_leftover(job, seen.seen):
             job.driver.remove_volume(job.volume)
-        highest = result_of(job, StepKind.PREPARE_RESTORE).get(HIGHEST, 0)
-        bump = revision_bump(seen.snapshot.revision, highest)
+        prepared = result_of(job, StepKind.PREPARE_RESTORE)
+        if CANNOT_RAISE in prepared:
+            job = replace(job, spec=replace(job.spec, raises_revision=False))
+        bump = revision_bump(seen.snapshot.revision, prepared.get(HIGHEST, 0))
         flags = restore_flags(job.spec, job.member, bump)
         asked = _restoring(job, seen.snapshot, job.volume, flags)
         job.driver.restore_volume(asked, job.progress, job.stop)
@@ -145,6 +160,7 @@ class KeepData(Handler):
             "snapshot": taken.key if taken else job.spec.snapshot,
             "replaced": result_of(job, StepKind.RESCUE_DATA).get("key", ""),
             HIGHEST: highest_after_restore(job, taken),
+            "cluster": job.tools.shelf.cluster_uuid(job.spec.name),
         }
         return Done(message=say("the members use the restored volumes"), result=result)
 

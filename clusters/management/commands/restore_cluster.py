@@ -1,6 +1,7 @@
 """Restore a snapshot from the command line."""
 
 from argparse import Namespace
+from dataclasses import replace
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -73,7 +74,7 @@ class Command(StartingCommand):
                 given.new_name,
                 hosts=given.host,
                 accept=given.accept,
-                settings=settings,
+                settings=replace(settings, raise_revision=not given.keep_revision),
             )
             return self.answer(given, operation)
         settings.refuse_in_place()

@@ -1,0 +1,19 @@
+"""The way on from a restore that was rejected because it cannot raise the revision."""
+
+from django.urls import reverse
+
+from clusters.models import Operation, Snapshot
+from clusters.models.operation import Kind
+from clusters.queries import OperationProgress
+
+
+def keep_revision_url(operation: OperationProgress) -> str:
+    """The operation's confirmation page, with "Raise the revision" cleared."""
+    request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
+    if operation.kind == Kind.RECOVER:
+        page = reverse("cluster_recover", args=[operation.cluster])
+    elif request.get("undo"):
+        page = reverse("undo_restore", args=[operation.cluster])
+    else:
+        page = reverse("snapshot_restore", args=[Snapshot.id_of(request["snapshot"])])
+    return f"{page}?keep_revision=1#id_confirm"

@@ -1,0 +1,187 @@
+"""Restores that fail, repeat or race keep all data and never lower the revision."""
+
+import pytest
+
+from clusters import actions, queries
+from clusters.core.errors import BackendError, ConflictError, SpecError
+from clusters.core.revisions import MARGIN
+from clusters.core.text import quote
+from clusters.drivers.memory import MemoryDriver
+from clusters.engine import sweep
+from clusters.engine.steps.health import AwaitHealth
+from clusters.models import Cluster, Observation, Snapshot
+from clusters.queries import Wish
+from clusters.queries.finding import find_snapshot
+from tests.engine.conftest import ASKER
+from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken, write
+
+__all__ = ["place", "taken"]
+
+pytestmark = pytest.mark.guarantee
+
+
+def restore(snapshot, **how):
+    return actions.restore_in_place(ASKER, snapshot.pk, confirm="a", **how)
+
+
+def undo(**how):
+    return actions.undo_restore(ASKER, "a", confirm="a", **how)
+
+
+@pytest.fixture
+def succeed(finish):
+    def run(operation):
+        done = finish(operation)
+        assert done.state == "succeeded", done
+
+    return run
+
+
+@pytest.fixture
+def bumps(monkeypatch):
+    """The `--bump-revision` of each restored volume; fake members ignore it."""
+    seen, original = [], MemoryDriver.restore_volume
+
+    def record(driver, asked, *rest):
+        flags = dict(flag.partition("=")[::2] for flag in asked.flags)
+        seen.append(int(flags.get("--bump-revision", 0)))
+        original(driver, asked, *rest)
+
+    monkeypatch.setattr(MemoryDriver, "restore_volume", record)
+    return seen
+
+
+def test_each_restore_continues_above_all_earlier_ones(taken, succeed, bumps):
+    succeed(restore(taken))
+    succeed(restore(taken, raise_revision=False))
+    succeed(restore(taken))
+    assert bumps == [MARGIN + 3] * 3 + [0] * 3 + [2 * MARGIN + 3] * 3
+
+
+def test_only_the_successor_of_a_deleted_cluster_gets_a_bump(
+    taken, succeed, delete, bumps
+):
+    succeed(actions.restore_as_new(ASKER, taken.pk, "copy"))
+    succeed(restore(taken))
+    succeed(delete())
+    succeed(actions.restore_as_new(ASKER, taken.pk, "a"))
+    assert bumps == [0] * 3 + [MARGIN + 3] * 3 + [2 * MARGIN + 3] * 3
+
+
+def test_a_cluster_name_does_not_select_the_safety_snapshot(taken, succeed):
+    succeed(restore(taken))
+    assert find_snapshot("a") == taken.pk
+
+
+def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, succeed):
+    world.die_on_start("a-etcd2", ["panic: no"], times=1)
+    failed = restore(taken)
+    done = finish(failed)
+    assert done.state == "failed"
+    assert done.advice.startswith("The restored data stays in place")
+    assert Cluster.objects.get().snapshot == taken.key
+    with pytest.raises(ConflictError, match="already uses restored data"):
+        actions.retry_operation(ASKER, failed.pk)
+    succeed(undo())
+    assert revision("a") == taken.revision + 3
+
+
+def test_members_killed_late_in_a_restore_are_started_again(
+    taken, world, succeed, monkeypatch
+):
+    look, alive = AwaitHealth.look, list(MEMBERS)
+
+    def reboot(handler, job):
+        while alive:
+            world.crash(f"a-{alive.pop()}", 137)
+        return look(handler, job)
+
+    monkeypatch.setattr(AwaitHealth, "look", reboot)
+    succeed(restore(taken))
+    assert not alive
+    assert revision("a") == taken.revision
+
+
+def test_a_failed_restore_of_a_resized_cluster_rolls_back(
+    taken, world, finish, succeed
+):
+    succeed(actions.change_members(ASKER, "a", Wish(kind="resize", size=5)))
+    for name in MEMBERS:
+        world.die_on_start(f"a-{name}", ["panic: no"], times=1)
+    assert finish(restore(taken)).state == "failed"
+    assert revision("a") == taken.revision + 3
+
+
+def test_volumes_without_a_snapshot_are_saved_by_the_next_restore(
+    taken, succeed, monkeypatch
+):
+    def refuse(*_):
+        raise BackendError(quote("No space left on device."), code="disk_full")
+
+    with monkeypatch.context() as patched:
+        patched.setattr(MemoryDriver, "rescued", refuse)
+        succeed(restore(taken))
+    assert Snapshot.objects.count() == 1
+    assert queries.earlier_data("a") is not None
+    succeed(restore(taken))
+    succeed(restore(Snapshot.objects.get(revision=taken.revision + 3)))
+    assert revision("a") == taken.revision + 3
+
+
+def test_an_undo_of_another_restore_than_the_shown_one_is_refused(taken, succeed):
+    succeed(restore(taken))
+    shown = queries.earlier_data("a").since.isoformat()
+    succeed(restore(taken))
+    with pytest.raises(ConflictError, match="restored again"):
+        undo(shown=shown)
+
+
+def test_a_recovery_is_rejected_if_the_quorum_has_returned(cluster, world, finish):
+    sweep.look_at_clusters()
+    Observation.objects.filter(member__isnull=False).update(facts={})
+    before = world.things()
+    done = finish(
+        actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"])
+    )
+    assert (done.state, done.code) == ("rejected", "has_quorum")
+    assert world.things() == before
+
+
+def test_a_recovery_prefers_a_stopped_member_to_a_lagging_one(cluster, world, succeed):
+    Cluster.objects.update(hands_off=True)
+    world.crash("a-etcd3")
+    write(world, "a", 5)
+    world.crash("a-etcd2")
+    lose(world, "etcd1")
+    driver = MemoryDriver(world.socket)
+    driver.start_instance(driver.find_instance("a-etcd3").id)
+    succeed(actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"]))
+    assert revision("a") == 6
+    assert queries.recovery_report("a").saved.startswith("etcd2 had 5 keys")
+
+
+def test_a_recovery_from_a_snapshot_does_not_bring_back_discarded_data(
+    taken, world, succeed
+):
+    succeed(restore(taken))
+    spec = Cluster.objects.get().to_spec()
+    for member in spec.members:
+        world.remove(spec.instance(member))
+        world.remove(spec.volume(member))
+    sweep.look_at_clusters()
+    succeed(actions.recover_cluster(ASKER, "a", confirm="a", accept=["from_snapshot"]))
+    assert revision("a") == taken.revision
+    left = queries.recovery_report("a").left
+    assert {old.volume for old in left} == set(map(spec.volume, spec.members))
+
+
+def test_losing_authentication_and_exceeding_the_quota_need_consent(taken, world):
+    world.set_users("a-etcd1", {"root": "secret"})
+    sweep.look_at_clusters()
+    taken.manifest["size"] = 3 * 1024**3
+    taken.save()
+    with pytest.raises(SpecError) as refusal:
+        restore(taken)
+    codes = [problem.code for problem in refusal.value.problems]
+    assert codes == ["exceeds_quota", "disables_authentication"]
+    assert restore(taken, accept=codes).state == "queued"
