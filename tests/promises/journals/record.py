@@ -1,0 +1,156 @@
+"""Records each kind of operation twice: just planned, and interrupted halfway.
+
+COMMIT=abc1234 python -m pytest tests/promises/journals/record.py
+"""
+
+import json
+import lzma
+import os
+from datetime import timedelta
+
+import pytest
+
+from clusters import actions, queries
+from clusters.drivers.memory import PretendedMembership
+from clusters.engine import failpoints, run, sweep
+from clusters.engine.runner import StepRunner
+from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.operation import Kind
+from tests.engine.conftest import ASKER
+from tests.engine.failpoint_runs import IMAGES, in_a_child, status_of
+from tests.promises.journals.stored import dump, outcome
+from tests.promises.stored import PROMISES
+
+WISHES = {
+    "remove": {"member": "etcd3"},
+    "stop": {"member": "etcd3"},
+    "start": {"member": "etcd3"},
+    "lead": {"member": "etcd2"},
+    "resize": {"size": 5},
+    "configure": {"options": {"snapshot_count": 5000}},
+}
+
+
+class Requests:
+    """Requests an operation on the cluster `a`, after whatever it needs first."""
+
+    def __init__(self, world, create, finish):
+        self.world, self._create, self._finish = world, create, finish
+
+    def ask(self, case):
+        return getattr(self, case)() if hasattr(self, case) else self.change(case)
+
+    def done(self, operation):
+        assert self._finish(operation).state == "succeeded"
+        sweep.look_at_clusters()
+
+    def change(self, kind):
+        sweep.look_at_clusters()
+        wish = queries.Wish(kind=kind, **WISHES.get(kind, {}))
+        return actions.change_members(
+            ASKER, "a", wish, accept=["size_even"], confirm=wish.member
+        )
+
+    def create(self):
+        return self._create("b")
+
+    def delete(self):
+        return actions.delete_cluster(ASKER, "a", confirm="a", snapshot=True)
+
+    def repair(self):
+        self.world.remove("a-etcd2")
+        sweep.look_at_clusters()
+        return Operation.objects.get(kind="repair")
+
+    def replace(self):
+        return actions.replace_member(ASKER, "a", "etcd2", accept=["member_not_lost"])
+
+    def clean_up(self):
+        self.done(self.replace())
+        (old,) = Cluster.objects.get().old_data
+        Cluster.objects.update(old_data=[old | {"since": "2020-01-01T00:00:00+00:00"}])
+        sweep.look_at_clusters()
+        return Operation.objects.get(kind="clean_up")
+
+    def align(self):
+        endpoint = queries.cluster_page("a").endpoints[0]
+        PretendedMembership(self.world.socket, endpoint).add_learner("http://x:2380")
+        return self.change("align")
+
+    def start(self):
+        self.done(self.change("stop"))
+        return self.change("start")
+
+    def clear_alarms(self):
+        member = queries.cluster_page("a").members[2]
+        self.world.raise_alarm("a-etcd1", int(member.id, 16))
+        return self.change("clear_alarms")
+
+    def snapshot(self):
+        return actions.take_snapshot(ASKER, "a")
+
+    def taken(self):
+        self.done(self.snapshot())
+        return Snapshot.objects.get().pk
+
+    def prove(self):
+        return actions.prove_snapshot(ASKER, self.taken())
+
+    def restore(self):
+        return actions.restore_in_place(ASKER, self.taken(), confirm="a")
+
+    def restore_as_new(self):
+        return actions.restore_as_new(ASKER, self.taken(), "b")
+
+    def undo(self):
+        self.done(self.restore())
+        return actions.undo_restore(ASKER, "a", confirm="a")
+
+    def recover(self):
+        for thing in ("a-etcd1", "a-etcd1-data", "a-etcd2", "a-etcd2-data"):
+            self.world.remove(thing)
+        sweep.look_at_clusters()
+        return actions.recover_cluster(ASKER, "a", confirm="a")
+
+
+@pytest.fixture(scope="module")
+def journals():
+    file = PROMISES / f"journals-{os.environ['COMMIT']}.json.xz"
+    found = json.loads(lzma.decompress(file.read_bytes())) if file.exists() else {}
+    yield found
+    file.write_bytes(lzma.compress(json.dumps(found).encode()))
+
+
+@pytest.fixture
+def planned(case, server, world, create, finish, monkeypatch):
+    monkeypatch.setattr(sweep, "ENGINE_PATIENCE", timedelta(0))
+    server.record()
+    for image in IMAGES:
+        world.offer_image(image)
+    requests = Requests(world, create, finish)
+    requests.done(create(version="3.6.17"))
+    operation = requests.ask(case)
+    with monkeypatch.context() as patch:
+        patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
+        run.advance(operation.pk)
+    return operation
+
+
+def kill_halfway(operation, finish):
+    steps = list(StepRecord.objects.filter(operation=operation).order_by("seq"))
+
+    def work():
+        failpoints._ARMED[f"{steps[len(steps) // 2].kind}.after_record"] = "kill"
+        finish(operation)
+
+    assert os.WIFSIGNALED(status_of(in_a_child(work)))
+    Operation.objects.filter(pk=operation.pk).update(owner="", lease_until=None)
+
+
+@pytest.mark.parametrize("case", [*Kind.values, "restore_as_new", "undo"])
+def test_record(case, planned, journals, server, finish, tmp_path):
+    moments = {"planned": dump(planned, server, tmp_path)}
+    kill_halfway(planned, finish)
+    moments["halfway"] = dump(planned, server, tmp_path)
+    assert finish(planned).state == "succeeded"
+    journals[case] = moments | {"outcome": outcome()}
