@@ -159,6 +159,8 @@ def test_where_only_the_room_is_small_the_copy_elsewhere_stays(
         taken_at=timezone.now() - timedelta(hours=2), manifest=scheduled
     )
     second = take()
+    second.manifest["reason"] = "scheduled"
+    second.save()
     look()
     settings.PANEL_SNAPSHOTS_GB = 0
     look()
