@@ -7,7 +7,7 @@ UP := $(PYTHON) -m etcdpanel.up
 PRODUCT := $(VENV)/.installed-requirements
 TOOLS := $(VENV)/.installed-requirements-dev
 
-.PHONY: help run demo stop demo-clean test test-fast test-all check bench soak screenshots lock translations
+.PHONY: help run demo stop demo-clean test test-fast test-all check bench soak soak-panel screenshots lock translations
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s%s\n", $$1, $$2 }' Makefile
@@ -48,9 +48,15 @@ check: $(TOOLS) ## lint, types, import contracts, templates, migrations
 bench: $(TOOLS) ## print the figures, each beside what it is compared with
 	@exec $(PYTHON) -m tests.bench
 
+# docs/sequence-test.md explains the variables.
+soak: $(TOOLS) ## run 300 random operations and faults on real etcd, then some with 500 MB
+	@exec $(PYTHON) -m tests.sequences $(if $(ON),--on '$(ON)') $(if $(STEPS),--steps '$(STEPS)') \
+	  $(if $(SEED),--seed '$(SEED)') $(if $(MB),--mb '$(MB)') \
+	  $(if $(SEQUENCE),--sequence '$(SEQUENCE)') $(if $(CHECKOUT),--checkout '$(CHECKOUT)')
+
 # DATABASE=postgres: on PostgreSQL and Redis; ETCDPANEL_SEED repeats the choices of one.
 MINUTES ?= 3
-soak: $(TOOLS) ## work and kill at random for MINUTES=3, then see that nothing is lost
+soak-panel: $(TOOLS) ## kill the panel's processes at random for MINUTES=3 while users work
 	@MINUTES=$(MINUTES) exec $(PYTHON) -m tests.soak
 
 screenshots: $(TOOLS) ## take the README's pictures, of a panel made for them

@@ -69,6 +69,7 @@ AT_ONCE = 3
 SUITES: tuple[Suite, ...] = (
     Suite(name="scenarios-lifecycle", paths=LIVES),
     Suite(name="scenarios-recovery", paths=LOSSES),
+    Suite(name="sequences", paths=("tests/sequences",)),
     Suite(name="engine", paths=ENGINE),
     Suite(
         name="drivers",

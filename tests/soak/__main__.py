@@ -1,4 +1,4 @@
-"""`python -m tests.soak [--minutes 3] [--database postgres]`; see `make soak`."""
+"""`python -m tests.soak [--minutes 3] [--database postgres]`; see `make soak-panel`."""
 
 import argparse
 import os

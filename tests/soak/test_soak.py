@@ -1,4 +1,4 @@
-"""Minutes of ordinary work and of kills lose nothing: `make soak MINUTES=3`.
+"""Minutes of ordinary work and of kills lose nothing: `make soak-panel MINUTES=3`.
 
 MINUTES and ETCDPANEL_SEED come from the environment, and so does DATABASE=postgres;
 `python -m tests.soak` is the same with a line of progress every ten seconds.

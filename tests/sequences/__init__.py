@@ -1,0 +1,1 @@
+"""Sequences of operations and faults on real etcd; see docs/sequence-test.md."""

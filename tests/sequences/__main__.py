@@ -1,0 +1,89 @@
+"""`python -m tests.sequences`, which `make soak` runs; see docs/sequence-test.md."""
+
+import argparse
+import secrets
+import shutil
+import signal
+import sys
+import tempfile
+import traceback
+from pathlib import Path
+
+import pytest
+
+from etcdpanel.home import ROOT
+from etcdpanel.up.console import say
+from tests.sequences.failures import SequenceError
+from tests.sequences.hosts import HOSTS
+from tests.sequences.runner import Run, execute
+from tests.sequences.table import parse
+
+STEPS = 300
+# With 500 MB, each copy of the data overlaps with the panel's background jobs.
+LARGE = "snapshot upgrade restore:1 restore:2 undo recover:running delete"
+
+
+def main() -> int:
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # clean up then, too
+    return 0 if all(map(_passes, _runs())) else 1
+
+
+def _passes(run: Run) -> bool:
+    folder = Path(tempfile.mkdtemp(prefix="etcdpanel-sequence-"))
+    say(f"ON={run.host} MB={run.megabytes} SEED={run.seed}, in {folder}")
+    try:
+        writes = execute(run, folder, say)
+    except SequenceError as error:
+        if not isinstance(error.__cause__ or error, AssertionError):
+            traceback.print_exc()
+        say(f"FAILED at {error}\nThe panel's home, with its logs, stays in {folder}")
+        return False
+    except (KeyboardInterrupt, pytest.skip.Exception) as error:
+        shutil.rmtree(folder, ignore_errors=True)
+        say(str(error) or "Interrupted.")
+        return False
+    shutil.rmtree(folder, ignore_errors=True)
+    steps = len(parse(run.sequence)) + run.steps
+    say(f"Passed: {steps} steps, {writes} acknowledged writes.")
+    return True
+
+
+def _runs() -> list[Run]:
+    parser = argparse.ArgumentParser(prog="python -m tests.sequences")
+    add = parser.add_argument
+    add("--on", choices=HOSTS, default="processes", help="where the members run")
+    add("--sequence", default="", help="steps to replay, or `large`")
+    add("--steps", type=count, help=f"random steps ({STEPS}; 0 after a sequence)")
+    add("--seed", type=int, default=secrets.randbelow(10**6))
+    add("--mb", type=count, help="data to load first (0; 500 for `large`)")
+    add("--checkout", type=Path, default=ROOT, help="run the panel from there")
+    asked = parser.parse_args()
+    large = LARGE.replace("upgrade", "snapshot") if asked.on == "packaged" else LARGE
+    sequence, mb = (large, 500) if asked.sequence == "large" else (asked.sequence, 0)
+    try:
+        parse(sequence)
+    except ValueError as error:
+        parser.error(str(error))
+    if not (asked.checkout / "manage.py").exists():
+        parser.error(f"{asked.checkout} is not a checkout of etcdpanel")
+    same = {"host": asked.on, "seed": asked.seed, "checkout": asked.checkout.resolve()}
+    steps = 0 if sequence else STEPS
+    first = Run(
+        **same,
+        sequence=sequence,
+        steps=steps if asked.steps is None else asked.steps,
+        megabytes=mb if asked.mb is None else asked.mb,
+    )
+    if sequence or asked.steps is not None or asked.mb is not None:
+        return [first]
+    return [first, Run(**same, sequence=large, megabytes=500)]
+
+
+def count(text: str) -> int:
+    if int(text) < 0:
+        raise ValueError(text)
+    return int(text)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

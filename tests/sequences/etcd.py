@@ -1,0 +1,100 @@
+"""A gRPC client of etcd that shares no logic with the panel."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from clusters.etcd.compat import etcdrpc, grpc
+from tests.sequences.ledger import Keys
+from tests.up.panels import until
+
+Result = TypeVar("Result")
+
+USER, PASSWORD = "root", "sequence-test"
+# The writer's keys and the bulk data are both in the range that is compared.
+ALL, WRITES, BULK = "k/", "k/w/", "k/bulk/"
+_OPTIONS = (
+    ("grpc.use_local_subchannel_pool", 1),
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.max_receive_message_length", -1),
+)
+
+
+@dataclass(frozen=True)
+class Contents:
+    """The result of a linearizable read."""
+
+    keys: Keys
+    revision: int
+    cluster_id: int
+    has_authentication: bool
+
+
+def span(prefix: str) -> dict[str, bytes]:
+    """The range of a prefix that ends with a slash."""
+    return {"key": prefix.encode(), "range_end": f"{prefix[:-1]}0".encode()}
+
+
+class Connection:
+    """To one member; logged in if authentication is on. Discard it after an error."""
+
+    def __init__(self, endpoint: str, seconds: float) -> None:
+        self.channel = grpc.insecure_channel(endpoint, _OPTIONS)
+        self.kv = etcdrpc.KVStub(self.channel)
+        self.auth = etcdrpc.AuthStub(self.channel)
+        self.cluster = etcdrpc.ClusterStub(self.channel)
+        self.maintenance = etcdrpc.MaintenanceStub(self.channel)
+        self.options: dict[str, Any] = {"timeout": seconds}
+        login = etcdrpc.AuthenticateRequest(name=USER, password=PASSWORD)
+        try:
+            token = self.auth.Authenticate(login, **self.options).token
+            self.options["metadata"] = [("token", token)]
+        except grpc.RpcError as error:
+            if "authentication is not enabled" not in error.details():
+                self.close()
+                raise
+
+    def close(self) -> None:
+        self.channel.close()
+
+    def put(self, key: str, value: bytes) -> Any:
+        request = etcdrpc.PutRequest(key=key.encode(), value=value)
+        return self.kv.Put(request, **self.options).header
+
+    def read(self, prefix: str = ALL) -> Contents:
+        request = etcdrpc.RangeRequest(**span(prefix), keys_only=True)
+        answer = self.kv.Range(request, **self.options)
+        return Contents(
+            {pair.key.decode(): pair.mod_revision for pair in answer.kvs},
+            answer.header.revision,
+            answer.header.cluster_id,
+            "metadata" in self.options,
+        )
+
+    def status(self) -> Any:
+        return self.maintenance.Status(etcdrpc.StatusRequest(), **self.options)
+
+    def members(self) -> list[Any]:
+        request = etcdrpc.MemberListRequest()
+        return list(self.cluster.MemberList(request, **self.options).members)
+
+
+def call(endpoint: str, work: Callable[[Connection], Result]) -> Result:
+    """Repeat until the member answers: it may be starting, or electing a leader."""
+    errors = []
+
+    def attempt() -> tuple[Result] | None:
+        connection = None
+        try:
+            # A request forwarded to a dead leader is never answered: begin impatiently.
+            connection = Connection(endpoint, min(2.0 + len(errors), 15.0))
+            connection.options["timeout"] = 30.0
+            return (work(connection),)
+        except grpc.RpcError as error:
+            errors.append(error.details())
+            return None
+        finally:
+            if connection is not None:
+                connection.close()
+
+    return until(attempt, tell=lambda: f"{endpoint} does not serve: {errors[-1]}")[0]

@@ -1,0 +1,19 @@
+"""How a sequence fails."""
+
+from collections.abc import Collection
+
+
+class SequenceError(AssertionError):
+    """The panel did not do what a step expects."""
+
+
+class GuaranteeError(SequenceError):
+    """A guarantee of docs/reliability.md was violated."""
+
+    def __init__(self, guarantee: int, what: str) -> None:
+        super().__init__(f"guarantee {guarantee}: {what}")
+
+
+def some(keys: Collection[str]) -> str:
+    """The number of keys and their range, for a message."""
+    return f"{len(keys)} ({min(keys)} to {max(keys)})"

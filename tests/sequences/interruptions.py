@@ -1,0 +1,62 @@
+"""What can happen to an operation while it runs."""
+
+import os
+import signal
+from typing import TYPE_CHECKING, Any
+
+from tests.up.panels import alive, until
+
+if TYPE_CHECKING:
+    from tests.sequences.world import World
+
+
+def cancel(world: "World", operation: str) -> None:
+    """Refused once the operation is past the point of no return; it continues then."""
+    world.rest.ask("POST", f"/operations/{operation}/cancel/")
+
+
+def pause(world: "World", operation: str) -> None:
+    rest = world.rest
+    status, _ = rest.ask("POST", f"/operations/{operation}/pause/")
+    if status < 400:
+        until(lambda: not rest.operation(operation)["is_pausing"])
+        rest.ask("POST", f"/operations/{operation}/resume/")
+
+
+def kill_worker(world: "World", operation: str) -> None:
+    panel = world.rest.panel
+    worker = panel.pids()["worker"]
+    os.killpg(worker, signal.SIGKILL)
+    panel.replaced("worker", worker)
+
+
+def reboot(world: "World", operation: str = "") -> None:
+    """Kill the panel and all members, then start the panel."""
+    panel = world.rest.panel
+    pids = panel.pids().values()
+    panel.end()
+    until(lambda: not any(map(alive, pids)))
+    world.host.kill(world.name)
+    panel.start()
+
+
+INTERRUPTIONS = {
+    "cancel": cancel,
+    "pause": pause,
+    "kill-worker": kill_worker,
+    "reboot": reboot,
+}
+
+
+class Interrupter:
+    """Follows an operation's progress, and applies the step's interruption once."""
+
+    def __init__(self, world: "World") -> None:
+        self._world = world
+        self._pending = INTERRUPTIONS.get(world.step.interruption)
+
+    def __call__(self, operation: Any) -> None:
+        done, total = operation["steps_done"], operation["steps_total"]
+        if self._pending and total and done >= total * self._world.step.percent // 100:
+            interrupt, self._pending = self._pending, None
+            interrupt(self._world, operation["id"])

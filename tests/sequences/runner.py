@@ -1,0 +1,94 @@
+"""Start a panel and a cluster, run a sequence, and report how to replay a failure."""
+
+import random
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcdpanel.home import ROOT
+from tests.ports import free_port
+from tests.scenarios.panels import PASSWORD, home_of, unique
+from tests.sequences.checks import check, check_at_end
+from tests.sequences.failures import SequenceError
+from tests.sequences.hosts import HOSTS
+from tests.sequences.notation import Step
+from tests.sequences.rest import Outcome, Rest
+from tests.sequences.table import TABLE, choose, parse
+from tests.sequences.world import World
+from tests.up.panels import Panel
+
+
+@dataclass(frozen=True, kw_only=True)
+class Run:
+    """A given sequence, followed by `steps` random ones."""
+
+    host: str
+    sequence: str = ""
+    steps: int = 0
+    seed: int = 0
+    megabytes: int = 0
+    checkout: Path = ROOT
+
+    def replay(self, steps: Iterable[Step]) -> str:
+        words = " ".join(map(str, steps))
+        return f"make soak ON={self.host} MB={self.megabytes} SEQUENCE='{words}'"
+
+
+def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
+    """Return the number of acknowledged writes, or raise SequenceError."""
+    done: list[Step] = []
+    with _world(run, folder.resolve()) as world:
+        try:
+            check(world)
+            for step in _steps(run, world):
+                done.append(step)
+                say(_take(world, step))
+            check_at_end(world)
+        except Exception as error:
+            where = f"step {world.number} ({world.step})"
+            text = f"{where}: {error}\nReplay: {run.replay(done)}"
+            raise SequenceError(text) from error
+        return world.ledger.total
+
+
+def _steps(run: Run, world: World) -> Iterator[Step]:
+    yield from parse(run.sequence)
+    dice = random.Random(run.seed)
+    for _ in range(run.steps):
+        yield choose(world, dice)
+
+
+def _take(world: World, step: Step) -> str:
+    """Run and check one step; returns its line of the log."""
+    row, started = TABLE[step.name], time.monotonic()
+    world.number, world.step = world.number + 1, step
+    world.outcome = Outcome("done")
+    if step.argument not in (choices := row.choices(world)):
+        raise SequenceError(f"not possible here; possible arguments: {choices}")
+    row.run(world, step.argument)
+    check(world, promises_writes=row.promises_writes)
+    return (
+        f"{world.number:4} {step!s:32}{time.monotonic() - started:6.1f} s  "
+        f"{len(world.members)} x {world.version:7}{len(world.ledger.verified):6} keys  "
+        f"{world.outcome.state} {world.outcome.code}"
+    )
+
+
+@contextmanager
+def _world(run: Run, folder: Path) -> Iterator[World]:
+    host, prefix = HOSTS[run.host](folder), unique("seq")
+    settings = {"ETCDPANEL_ADMIN_PASSWORD": PASSWORD, **host.settings()}
+    # Manual snapshots stay, so a long run with much data needs more than the default.
+    settings["ETCDPANEL_SNAPSHOTS_GB"] = "1000"
+    panel = Panel(home_of(folder), free_port(), **settings)
+    panel.prefix = ("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(run.checkout))
+    with ExitStack() as stack:
+        stack.callback(host.clean_up, prefix)
+        stack.callback(panel.end)
+        world = World(Rest(panel.start()), host, folder, prefix)
+        world.create(run.megabytes)
+        stack.enter_context(world.writer.running())
+        stack.enter_context(world.watcher.running())
+        yield world

@@ -1,0 +1,1 @@
+"""What each row of tests/sequences/table.py does: `step(world, argument)`."""

@@ -1,0 +1,74 @@
+"""Steps with etcd's authentication."""
+
+from base64 import b64encode
+
+from clusters.etcd.compat import etcdrpc, grpc
+from tests.sequences.etcd import PASSWORD, USER, Connection, call
+from tests.sequences.failures import GuaranteeError
+from tests.sequences.steps.members import downtime, release
+from tests.sequences.world import World
+
+# PASSWORD at bcrypt's lowest cost. At etcd's default, logins that time out on a loaded
+# machine are repeated faster than the members can check them.
+HASH = b64encode(b"$2a$04$sequencetestsequencetecP/B8.kbrHEApFMKQRX20loM/ayUxFy")
+
+
+def auth(world: World, state: str) -> None:
+    """The panel keeps its login when authentication is turned off."""
+    world.has_authentication = state == "on"
+    call(world.endpoints()[0], _enable if world.has_authentication else _disable)
+    if world.has_authentication:
+        for endpoint in world.endpoints():  # until every member has applied it
+            call(endpoint, Connection.read)
+        set_login(world)
+
+
+def set_login(world: World) -> None:
+    body = {"user": USER, "password": PASSWORD}
+    world.rest.run("PUT", world.path("login/"), body).require_success()
+
+
+def failing_snapshot(world: World, change: str) -> None:
+    """Request a change with a safety snapshot that fails for lack of a login."""
+    requests = {
+        "delete": ("DELETE", world.path(f"?confirm={world.name}&snapshot=true"), None),
+        "upgrade": (
+            "POST",
+            world.path("upgrade/"),
+            {"version": release(world, +1), "snapshot": True, **downtime(world)},
+        ),
+        "resize": ("POST", world.path("resize/"), {"size": 1, "snapshot": True}),
+    }
+    before = (world.version, world.members)
+    world.rest.run("DELETE", world.path("login/")).require_success()
+    outcome = world.request(*requests[change])
+    if outcome.succeeded:
+        raise GuaranteeError(4, f"the {change} went on without its safety snapshot")
+    if not outcome.can_skip_snapshot:
+        raise GuaranteeError(4, f"no offer to go on without a snapshot: {outcome}")
+    set_login(world)
+    world.refresh()
+    if (world.version, world.members) != before:
+        raise GuaranteeError(4, f"the failed {change} changed the cluster")
+
+
+def _enable(etcd: Connection) -> None:
+    calls = (
+        (etcd.auth.UserAdd, etcdrpc.AuthUserAddRequest(name=USER, hashedPassword=HASH)),
+        (etcd.auth.RoleAdd, etcdrpc.AuthRoleAddRequest(name="root")),
+        (
+            etcd.auth.UserGrantRole,
+            etcdrpc.AuthUserGrantRoleRequest(user=USER, role="root"),
+        ),
+        (etcd.auth.AuthEnable, etcdrpc.AuthEnableRequest()),
+    )
+    for method, request in calls:
+        try:
+            method(request, **etcd.options)
+        except grpc.RpcError as error:
+            if "already exists" not in error.details():
+                raise
+
+
+def _disable(etcd: Connection) -> None:
+    etcd.auth.AuthDisable(etcdrpc.AuthDisableRequest(), **etcd.options)

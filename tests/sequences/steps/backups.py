@@ -1,0 +1,86 @@
+"""Steps that take, keep, test and move snapshots."""
+
+import sqlite3
+from contextlib import closing
+from datetime import timedelta
+
+from tests.sequences.failures import GuaranteeError, SequenceError, some
+from tests.sequences.ledger import missing
+from tests.sequences.world import World
+from tests.up.panels import until
+
+# What the schedule and retention compare with the clock: table, column, condition.
+_TIMES = (
+    ("clusters_operation", "created_at", "kind IN ('snapshot', 'prove')"),
+    ("clusters_cluster", "created_at", "TRUE"),
+    ("clusters_snapshot", "taken_at", "TRUE"),
+    ("clusters_snapshot", "proven_at", "TRUE"),
+)
+
+
+def snapshot(world: World, _: str) -> None:
+    before = world.acknowledged()
+    if world.change("snapshots/"):
+        world.require_snapshot(before, is_manual=True)
+
+
+def prove(world: World, step: str) -> None:
+    path = world.snapshots.by_step[int(step)].path
+    world.expect(world.request("POST", f"{path}prove/"))
+
+
+def pin(world: World, step: str) -> None:
+    chosen = world.snapshots.by_step[int(step)]
+    world.expect(world.request("PATCH", chosen.path, {"pinned": True}))
+    chosen.is_pinned = True
+
+
+def delete_snapshot(world: World, step: str) -> None:
+    chosen = world.snapshots.by_step.pop(int(step))
+    world.expect(world.request("DELETE", chosen.path))
+
+
+def upload(world: World, step: str) -> None:
+    """Download a snapshot and upload it again."""
+    chosen = world.snapshots.by_step[int(step)]
+    file = world.folder / "download.db"
+    world.rest.download(chosen.row["id"], file)
+    row = world.rest.upload(file)
+    file.unlink()
+    world.require_snapshot(chosen.contents.keys, is_manual=True)
+    if row["sha256"] != chosen.row["sha256"]:
+        raise SequenceError("the upload differs from the snapshot")
+
+
+def add_destination(world: World, _: str) -> None:
+    """From now on a background job copies snapshots, and deletes copies."""
+    folder = world.folder / "destination"
+    folder.mkdir()
+    body = {"name": "second-disk", "address": str(folder)}
+    status, answer = world.rest.ask("POST", "/places/", body)
+    if status >= 400:
+        raise SequenceError(f"the destination is refused: {answer}")
+    world.has_destination = True
+
+
+def age(world: World, hours: str) -> None:
+    """Make all snapshots older, and wait for the scheduled one that is then due.
+
+    The shortest schedule is hourly, so this one step edits the panel's database.
+    """
+    before, known = world.acknowledged(), world.rest.snapshots()
+    database = sqlite3.connect(world.rest.panel.home.database, timeout=60)
+    with closing(database), database:
+        for table, column, condition in _TIMES:
+            earlier = f"datetime({column}, ?) || substr({column}, 20)"
+            update = f"UPDATE {table} SET {column} = {earlier} WHERE {condition}"
+            database.execute(update, [f"-{hours} hours"])
+    world.snapshots.backdate(timedelta(hours=int(hours)))
+    row, *_ = until(
+        lambda: [row for pk, row in world.rest.snapshots().items() if pk not in known],
+        300,
+        lambda: "no scheduled snapshot was taken",
+        rarest=1.0,
+    )
+    if lost := missing(before, world.snapshots.read(row).keys):
+        raise GuaranteeError(5, f"the scheduled snapshot lacks writes: {some(lost)}")

@@ -1,0 +1,92 @@
+"""Steps that lose the quorum in different ways, and recover at once."""
+
+from typing import Any
+
+from tests.sequences.checks import check_keys
+from tests.sequences.failures import GuaranteeError
+from tests.sequences.rest import Outcome
+from tests.sequences.snapshots import line
+from tests.sequences.steps.restores import confirm, switch_model, warnings
+from tests.sequences.steps.space import BLOCKED
+from tests.sequences.world import World
+
+# More than the 512 messages that a leader sends to a follower without an answer.
+LAG = 700
+
+
+def recover(world: World, survivor: str) -> None:
+    """All members but one lose their volumes; that one is `running` or `killed`."""
+    *lost, last = world.members
+    with world.writer.paused:
+        check_keys(world)  # so the survivor has every acknowledged write
+        _destroy(world, lost)
+        if survivor == "killed":
+            world.host.kill(world.instance(last))
+    _recover_all_writes(world, [])
+
+
+def recover_lagging(world: World, _: str) -> None:
+    """The survivor that answers lags; the one with every write is frozen."""
+    lagging, advanced, *lost = world.members
+    world.down[lagging] = "frozen"
+    world.host.freeze(world.instance(lagging))
+    with world.writer.paused:
+        world.write(LAG)
+        check_keys(world)
+        world.host.freeze(world.instance(advanced))
+        _destroy(world, lost)
+        world.host.thaw(world.instance(lagging))
+    world.down = {}
+    _recover_all_writes(world, ["can_return"])
+
+
+def recover_returning(world: World, _: str) -> None:
+    """The frozen majority returns while the recovery runs."""
+    frozen = list(world.members)[1:]
+    for member in frozen:
+        world.host.freeze(world.instance(member))
+
+    def thaw(operation: Any) -> None:
+        while frozen and operation["steps_total"]:
+            world.host.thaw(world.instance(frozen.pop()))
+
+    _recover_all_writes(world, ["can_return"], on_progress=thaw)
+
+
+def recover_from_snapshot(world: World, _: str) -> None:
+    """Every member loses its volume."""
+    row = newest_snapshot(world)
+    contents = world.snapshots.read(row)
+    _destroy(world, list(world.members))
+    body = {"accept": ["from_snapshot", *warnings(world, row, contents)]}
+    world.is_full = "exceeds_quota" in body["accept"]
+    _recover(world, body)
+    switch_model(world, contents, may_go_down="raise_revision" in body)
+
+
+def newest_snapshot(world: World) -> Any:
+    """None if there is none, or the cluster's release cannot read it."""
+    rows = world.rest.get(world.path("snapshots/?limit=1"))["results"]
+    readable = (row for row in rows if line(row["etcd_version"]) <= line(world.version))
+    return next(readable, None)
+
+
+def _destroy(world: World, members: list[str]) -> None:
+    for member in members:
+        world.host.destroy(world.instance(member))
+
+
+def _recover(world: World, body: dict[str, Any], **how: Any) -> Outcome:
+    outcome = confirm(world, world.path("recover/"), body, **how)
+    if (outcome.state, outcome.code) == ("refused", "has_quorum"):
+        raise GuaranteeError(5, f"the quorum is gone, but the recovery is {outcome}")
+    world.expect(outcome, BLOCKED if world.is_full else ())
+    world.undo = None
+    return outcome
+
+
+def _recover_all_writes(world: World, accept: list[str], **how: Any) -> None:
+    """The model stays as it is: a survivor has every acknowledged write."""
+    before = world.acknowledged()
+    _recover(world, {"accept": accept}, **how)
+    world.require_snapshot(before)

@@ -1,0 +1,69 @@
+"""Steps that fill the database and free it again."""
+
+from clusters.etcd.compat import etcdrpc
+from tests.sequences.checks import check_keys
+from tests.sequences.etcd import WRITES, Connection, call, span
+from tests.sequences.steps.members import downtime
+from tests.sequences.world import HEADROOM, MB, World
+from tests.up.panels import until
+
+BLOCKED = ("writes_blocked",)
+
+
+def fill(world: World, _: str) -> None:
+    """Overwrite one key until its history exceeds the quota.
+
+    Concurrent puts all pass etcd's quota check, so the database ends above the quota.
+    Just below it, chance would decide whether the next small write fits.
+    """
+    put = etcdrpc.PutRequest(key=b"filler", value=bytes(MB // 16))
+
+    def is_refused(etcd: Connection) -> bool:
+        errors = []
+        while not any(errors):
+            puts = [etcd.kv.Put.future(put, **etcd.options) for _ in range(64)]
+            errors = [future.exception() for future in puts]
+        return any("space exceeded" in error.details() for error in errors if error)
+
+    until(lambda: call(world.endpoints()[0], is_refused))
+    until(lambda: not world.writer.work() and world.writer.is_out_of_space)
+    world.is_full = True
+
+
+def delete_keys(world: World, _: str) -> None:
+    """An application's mistake: all of the writer's keys are deleted."""
+    request = etcdrpc.DeleteRangeRequest(**span(WRITES))
+    ledger = world.ledger
+    with world.writer.paused:
+        check_keys(world)
+        call(world.endpoints()[0], lambda e: e.kv.DeleteRange(request, **e.options))
+        keys = ledger.verified.items()
+        ledger.verified = {key: at for key, at in keys if not key.startswith(WRITES)}
+
+
+def compact(world: World, _: str) -> None:
+    world.change("compact/")
+
+
+def defragment(world: World, _: str) -> None:
+    world.change("defragment/", downtime(world))
+
+
+def free_space(world: World, _: str) -> None:
+    world.change("free-space/", downtime(world))
+
+
+def clear_alarms(world: World, _: str) -> None:
+    world.change("clear-alarms/", may_fail=BLOCKED if world.is_full else ())
+
+
+def quota(world: World, direction: str) -> None:
+    """Raise it well above the database, or free space and return to the first one."""
+    if direction == "raise":
+        sizes = [call(at, Connection.status).dbSize for at in world.endpoints()]
+        wanted = max(world.quota, *sizes) + HEADROOM
+    else:
+        free_space(world, "")
+        wanted = world.first_quota
+    body = {"options": {"quota_backend_bytes": wanted}, **downtime(world)}
+    world.change("options/", body)

@@ -1,0 +1,207 @@
+"""Every step of a sequence. A new operation adds a function in steps/ and a row."""
+
+import random
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from tests.sequences.notation import Step
+from tests.sequences.snapshots import Snapshot
+from tests.sequences.steps import (
+    authentication,
+    backups,
+    faults,
+    members,
+    recoveries,
+    restores,
+    space,
+)
+from tests.sequences.world import World
+
+Condition = Callable[[World], object]
+Arguments = Callable[[World], Sequence[object]]
+
+INTERRUPTED = 0.2  # the share of the steps that can be
+WORKER = ("kill-worker",)
+ROLLING = (*WORKER, "cancel", "pause")
+RESTORING = (*WORKER, "cancel", "reboot")
+
+
+@dataclass(frozen=True)
+class Row:
+    """One kind of step. Whenever its `needs` are met, the panel must carry it out."""
+
+    run: Callable[[World, str], None]
+    kinds: str = ""  # the kinds of the panel's operations that it covers
+    needs: tuple[Condition, ...] = ()
+    arguments: Arguments = lambda world: [""]
+    weight: int = 2
+    interruptions: tuple[str, ...] = ()
+    promises_writes: bool = False  # after success, even if the database was full
+
+    def choices(self, world: World) -> list[str]:
+        """The arguments that are possible now; none if the step is not."""
+        if not all(condition(world) for condition in self.needs):
+            return []
+        return [str(argument) for argument in self.arguments(world)]
+
+
+def all_up(world: World) -> bool:
+    return not world.down
+
+
+def has_space(world: World) -> bool:
+    return not world.is_full
+
+
+def redundant(world: World) -> bool:
+    return len(world.members) >= 3
+
+
+def positions(world: World) -> range:
+    return range(1, len(world.members) + 1)
+
+
+def snapshots(wanted: Callable[[World, Snapshot], bool]) -> Arguments:
+    return lambda w: [n for n, one in w.snapshots.by_step.items() if wanted(w, one)]
+
+
+def changes_with_snapshot(world: World) -> list[str]:
+    possible = {
+        "delete": True,
+        "upgrade": members.release(world, +1),
+        "resize": redundant(world),
+    }
+    return [change for change in possible if possible[change]]
+
+
+HEALTHY = (all_up, has_space)
+OWN = snapshots(lambda w, one: one.row["cluster"] == w.name)
+DELETABLE = snapshots(lambda w, one: not one.is_pinned and one is not w.undo)
+CLONEABLE = snapshots(lambda w, one: not one.was_full and not one.row["uploaded"])
+
+ROWS = (
+    Row(
+        members.resize,
+        "resize",
+        HEALTHY,
+        lambda w: sorted({1, 3, 5} - {len(w.members)}),
+        4,
+        ROLLING,
+    ),
+    Row(members.add, "add", (*HEALTHY, lambda w: len(w.members) < 5), weight=1),
+    Row(members.remove, "remove", (*HEALTHY, lambda w: len(w.members) > 3), positions),
+    Row(members.replace, "replace", (*HEALTHY, redundant), positions, 2, WORKER),
+    Row(members.align, "align", (*HEALTHY, redundant), weight=1),
+    Row(members.lead, "lead", (all_up, redundant), positions),
+    Row(members.stop, "stop", (*HEALTHY, redundant), positions),
+    Row(members.restart, "restart", (all_up,), weight=1, interruptions=ROLLING),
+    Row(members.options, "configure", HEALTHY, lambda w: [100, 5000], 1, ROLLING),
+    Row(
+        members.upgrade,
+        "upgrade",
+        (*HEALTHY, lambda w: members.release(w, +1)),
+        interruptions=ROLLING,
+    ),
+    Row(
+        members.downgrade,
+        "downgrade",
+        (*HEALTHY, lambda w: members.release(w, -1)),
+        interruptions=WORKER,
+    ),
+    Row(faults.kill, "repair", (all_up,), positions),
+    Row(faults.reboot, "repair", (all_up,), weight=1),
+    Row(faults.freeze, "", (*HEALTHY, redundant), positions),
+    Row(faults.lose, "", (*HEALTHY, redundant), positions),
+    Row(faults.heal, "start replace", (lambda w: w.down,), weight=12),
+    Row(space.fill, "", HEALTHY, weight=3),
+    Row(space.delete_keys, "", (has_space,)),
+    Row(space.compact, "compact", (all_up,)),
+    Row(space.defragment, "defragment", (all_up,)),
+    Row(space.free_space, "free_space", (all_up,), weight=4, promises_writes=True),
+    Row(space.clear_alarms, "clear_alarms", (all_up,), promises_writes=True),
+    Row(
+        space.quota,
+        "configure",
+        (all_up,),
+        lambda w: ["raise" if w.quota == w.first_quota else "reset"],
+        promises_writes=True,
+    ),
+    Row(
+        authentication.auth,
+        "",
+        HEALTHY,
+        lambda w: ["off" if w.has_authentication else "on"],
+        3,
+    ),
+    Row(
+        authentication.failing_snapshot,
+        "delete upgrade resize",
+        (*HEALTHY, lambda w: w.has_authentication),
+        changes_with_snapshot,
+        3,
+    ),
+    Row(backups.snapshot, "snapshot", weight=7, interruptions=(*WORKER, "cancel")),
+    Row(backups.prove, "prove", arguments=OWN),
+    Row(backups.pin, arguments=DELETABLE, weight=1),
+    Row(backups.delete_snapshot, arguments=DELETABLE),
+    Row(backups.upload, arguments=OWN, weight=1),
+    Row(backups.add_destination, needs=(lambda w: not w.has_destination,), weight=1),
+    Row(backups.age, "snapshot prove", arguments=lambda w: [2, 24, 144]),
+    Row(restores.restore, "restore", (), OWN, 7, RESTORING, promises_writes=True),
+    Row(
+        restores.restore_keeping_revision,
+        "restore",
+        arguments=OWN,
+        weight=1,
+        promises_writes=True,
+    ),
+    Row(
+        restores.undo,
+        "restore",
+        (lambda w: w.undo and w.undo.is_protected,),
+        weight=6,
+        interruptions=RESTORING,
+        promises_writes=True,
+    ),
+    Row(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
+    Row(restores.delete, "delete create", (has_space,), interruptions=WORKER),
+    Row(
+        recoveries.recover,
+        "recover",
+        (all_up, redundant),
+        lambda w: ["running", "killed"],
+        interruptions=WORKER,
+        promises_writes=True,
+    ),
+    Row(recoveries.recover_lagging, "recover", (*HEALTHY, redundant), weight=1),
+    Row(recoveries.recover_returning, "recover", (*HEALTHY, redundant), weight=1),
+    Row(
+        recoveries.recover_from_snapshot,
+        "recover",
+        (all_up, recoveries.newest_snapshot),
+        weight=1,
+        promises_writes=True,
+    ),
+)
+TABLE = {row.run.__name__.replace("_", "-"): row for row in ROWS}
+
+
+def choose(world: World, dice: random.Random) -> Step:
+    """A random step among those that are possible now."""
+    choices = {name: row.choices(world) for name, row in TABLE.items()}
+    names = [name for name in choices if choices[name]]
+    (name,) = dice.choices(names, [TABLE[name].weight for name in names])
+    argument, interruptions = dice.choice(choices[name]), TABLE[name].interruptions
+    if interruptions and all_up(world) and dice.random() < INTERRUPTED:
+        return Step(name, argument, dice.choice(interruptions), dice.randrange(90))
+    return Step(name, argument)
+
+
+def parse(sequence: str) -> list[Step]:
+    steps = [Step.parse(word) for word in sequence.split()]
+    for step in steps:
+        if step.name not in TABLE:
+            raise ValueError(f"unknown step {step.name!r}; known: {', '.join(TABLE)}")
+        if step.interruption not in ("", *TABLE[step.name].interruptions):
+            raise ValueError(f"{step.name} takes no interruption {step.interruption!r}")
+    return steps

@@ -1,0 +1,93 @@
+"""The model reports each kind of violation, and the table covers every operation."""
+
+import shlex
+
+import pytest
+
+from clusters.models.operation import Kind
+from etcdpanel.home import ROOT
+from tests.sequences.failures import GuaranteeError
+from tests.sequences.ledger import Ledger, Write
+from tests.sequences.runner import Run
+from tests.sequences.snapshots import Snapshot, retention_problem
+from tests.sequences.table import TABLE, parse
+
+OLD, NEW = 1, 2
+ROW = {"is_here": True, "sha256": "a", "taken_at": "2026-01-01T00:00:00Z"}
+
+
+@pytest.fixture
+def ledger():
+    made = Ledger()
+    made.acknowledge(Write("a", 2, OLD))
+    made.acknowledge(Write("b", 3, OLD))
+    return made
+
+
+@pytest.mark.parametrize(
+    "found", [{"a": 2}, {"a": 2, "b": 4}, {"a": 2, "b": 3, "c": 4}]
+)
+def test_a_lost_changed_or_resurrected_key_is_reported(ledger, found):
+    with pytest.raises(GuaranteeError, match="guarantee 1"):
+        ledger.check("etcd1", found, 4)
+
+
+def test_an_unanswered_write_must_stay_once_it_was_read(ledger):
+    ledger.unanswered.add("c")
+    ledger.check("etcd1", {"a": 2, "b": 3}, 3)
+    ledger.check("etcd2", {"a": 2, "b": 3, "c": 4}, 4)
+    with pytest.raises(GuaranteeError, match="etcd3 lacks"):
+        ledger.check("etcd3", {"a": 2, "b": 3}, 4)
+
+
+def test_a_restore_replaces_only_what_the_old_cluster_acknowledged(ledger):
+    ledger.acknowledge(Write("c", 100, NEW))
+    assert ledger.replace({"a": 2}, NEW, may_go_down=False) == {"a": 2, "b": 3}
+    assert ledger.expected() == {"a": 2, "c": 100}
+
+
+def test_the_revision_goes_down_only_on_request(ledger):
+    ledger.replace({"a": 2}, NEW, may_go_down=False)
+    with pytest.raises(GuaranteeError, match="from 3 to 2"):
+        ledger.check("etcd1", {"a": 2}, 2)
+    ledger.replace({"a": 2}, NEW, may_go_down=True)
+    ledger.check("etcd1", {"a": 2}, 2)
+
+
+@pytest.mark.parametrize(
+    ("is_manual", "row", "is_kept"),
+    [
+        (True, ROW, True),
+        (True, None, False),
+        (True, ROW | {"sha256": "b"}, False),
+        (True, ROW | {"expires_at": "2027-01-01T00:00:00Z"}, False),
+        (False, ROW | {"expires_at": "2026-01-08T00:00:00Z"}, True),
+        (False, ROW | {"expires_at": "2026-01-07T23:00:00Z"}, False),
+    ],
+)
+def test_a_snapshot_that_goes_too_early_is_reported(is_manual, row, is_kept):
+    snapshot = Snapshot(ROW, None, is_manual, was_full=False)
+    assert (retention_problem(snapshot, row) == "") == is_kept
+
+
+def test_the_replay_line_carries_the_sequence():
+    sequence = "snapshot restore:1+reboot@0 undo+cancel@60"
+    words = shlex.split(Run(host="docker", megabytes=5).replay(parse(sequence)))
+    assert words == ["make", "soak", "ON=docker", "MB=5", f"SEQUENCE={sequence}"]
+
+
+@pytest.mark.parametrize("word", ["nothing", "fill+cancel@5", "undo+cancel", "undo:"])
+def test_a_malformed_step_is_refused(word):
+    with pytest.raises(ValueError, match=r"unknown step|no interruption|is not NAME"):
+        parse(word)
+
+
+def test_every_kind_of_operation_has_a_step():
+    """Except the clean-up of old volumes, which nobody can request."""
+    covered = {kind for row in TABLE.values() for kind in row.kinds.split()}
+    assert covered == set(Kind.values) - {Kind.CLEAN_UP}
+
+
+def test_every_step_is_documented():
+    page = (ROOT / "docs/sequence-test.md").read_text()
+    assert [n for n in TABLE if f"`{n}`" not in page and f"`{n}:" not in page] == []

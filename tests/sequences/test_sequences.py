@@ -1,0 +1,37 @@
+"""Fixed sequences and fixed seeds keep guarantees 1 to 5. `make soak` runs long ones."""
+
+import pytest
+
+from tests.sequences.runner import Run, execute
+
+pytestmark = pytest.mark.guarantee
+
+RUNS = {
+    "undo after resize and upgrade": Run(
+        host="processes",
+        sequence="snapshot replace:2 restore:1 restore:1+reboot@70 resize:1 upgrade "
+        "undo upload:7 restore:3 age:144 auth:on failing-snapshot:delete delete",
+    ),
+    "recovery and a full quota": Run(
+        host="processes",
+        sequence="recover-lagging fill clear-alarms recover:killed quota:raise",
+    ),
+    "docker": Run(
+        host="docker",
+        sequence="snapshot lose:2 restore:1 undo recover:killed",
+        steps=4,
+        seed=3,
+    ),
+    "packaged etcd alone": Run(
+        host="packaged",
+        sequence="snapshot delete-keys snapshot restore:1 undo recover:running delete",
+    ),
+    "seed 1": Run(host="processes", steps=8, seed=1),
+    "seed 2": Run(host="processes", steps=8, seed=2),
+}
+
+
+@pytest.mark.parametrize("name", RUNS)
+def test_a_sequence_keeps_the_guarantees(name, tmp_path):
+    acknowledged = execute(RUNS[name], tmp_path, print)
+    assert acknowledged > 0

@@ -1,0 +1,153 @@
+"""One panel, one cluster with its clients, and what the test knows about them."""
+
+import itertools
+import os
+import secrets
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from tests.scenarios.panels import ports
+from tests.sequences.clients import Watcher, Writer
+from tests.sequences.etcd import BULK, WRITES, Connection, Contents, call
+from tests.sequences.failures import GuaranteeError
+from tests.sequences.hosts import Processes
+from tests.sequences.interruptions import Interrupter
+from tests.sequences.ledger import Keys, Ledger
+from tests.sequences.notation import Step
+from tests.sequences.rest import Outcome, Rest
+from tests.sequences.snapshots import Snapshot, Snapshots
+from tests.up.panels import until
+
+MB = 1024**2
+HEADROOM = 24 * MB
+
+
+class World:
+    """What steps act on. Its plain attributes are the model that selects them."""
+
+    def __init__(self, rest: Rest, host: Processes, folder: Path, prefix: str) -> None:
+        self.rest, self.host, self.folder = rest, host, folder
+        self.names = (f"{prefix}-{number}" for number in itertools.count(1))
+        self.name = next(self.names)
+        self.number, self.step = 0, Step("create")
+        self.outcome = Outcome("succeeded")  # of the step's last operation
+        self.version = next(iter(host.releases))
+        self.members: dict[str, str] = {}  # endpoints by name
+        self.down: dict[str, str] = {}  # "stopped", "frozen" or "lost", by name
+        self.quota = self.first_quota = 0
+        self.is_full = False
+        self.has_authentication = False
+        self.has_destination = False
+        self.cluster_id = 0
+        self.undo: Snapshot | None = None
+        self.deferred: list[GuaranteeError] = []  # reported when the sequence ends
+        self.ledger = Ledger()
+        self.writer = Writer(self.endpoints, self.ledger)
+        self.watcher = Watcher(self.endpoints)
+        self.snapshots = Snapshots(rest, folder, host.releases)
+
+    def create(self, megabytes: int) -> None:
+        self.quota = self.first_quota = HEADROOM + megabytes * MB * 5 // 4
+        # Its own loopback address: ports that the panel chooses collide with no others.
+        address = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(255)}.1"
+        body = {
+            **ports(),
+            "name": self.name,
+            "size": 3,
+            "accept": self.host.warnings,
+            "bootstrap": "static",
+            "hosts": [self.host.name],
+            "version": self.version,
+            "bind_address": address,
+            "options": {"quota_backend_bytes": self.quota},
+        }
+        self.rest.run("POST", "/clusters/", body).require_success()
+        self.adopt(self.name)
+        self.write(4 * megabytes, BULK, os.urandom(MB // 4))
+
+    def adopt(self, name: str) -> None:
+        """Continue with a new cluster, under the strictest retention rule."""
+        self.name, self.down = name, {}
+        self.undo = None
+        rule = {"hours": 1, "hourly": 1, "daily": 0, "weekly": 0}
+        path = self.path("snapshots/schedule/")
+        self.rest.run("PATCH", path, rule).require_success()
+        self.refresh()
+
+    def refresh(self) -> None:
+        cluster = self.rest.get(self.path())
+        self.version = cluster["version"]
+        self.quota = int(cluster["options"]["quota_backend_bytes"])
+        self.members = {row["name"]: row["endpoint"] for row in cluster["members"]}
+
+    def path(self, rest: str = "") -> str:
+        return f"/clusters/{self.name}/{rest}"
+
+    def member(self, position: str) -> str:
+        """By position from 1: names depend on who led when the cluster last shrank."""
+        return list(self.members)[int(position) - 1]
+
+    def instance(self, member: str) -> str:
+        return f"{self.name}-{member}"
+
+    def serving(self) -> dict[str, str]:
+        return {name: at for name, at in self.members.items() if name not in self.down}
+
+    def endpoints(self) -> list[str]:
+        return list((self.serving() or self.members).values())
+
+    def read(self) -> Contents:
+        return call(self.endpoints()[0], Connection.read)
+
+    def write(self, count: int, prefix: str = WRITES, value: bytes = b"1") -> None:
+        for _ in range(count):
+            until(
+                lambda: self.writer.put(prefix, value),
+                tell=lambda: f"the cluster accepts no writes: {self.writer.error}",
+            )
+
+    def acknowledged(self) -> Keys:
+        with self.writer.paused:
+            return self.ledger.expected()
+
+    def request(self, method: str, path: str, body: Any = None, **how: Any) -> Outcome:
+        """Run the step's operation, with the step's interruption."""
+        how.setdefault("on_progress", Interrupter(self))
+        self.outcome = self.rest.run(method, path, body, **how)
+        return self.outcome
+
+    def change(
+        self, action: str, body: Any = None, may_fail: Iterable[str] = ()
+    ) -> bool:
+        """POST to the cluster; whether it succeeded."""
+        return self.expect(self.request("POST", self.path(action), body), may_fail)
+
+    def expect(self, outcome: Outcome, may_fail: Iterable[str] = ()) -> bool:
+        """Require success, one of these codes, or the cancel that the step sent."""
+        is_cancelled = (self.step.interruption, outcome.state) == (
+            "cancel",
+            "cancelled",
+        )
+        if not is_cancelled and outcome.code not in may_fail:
+            outcome.require_success()
+        return outcome.succeeded
+
+    def record_snapshot(self, *, is_manual: bool = False) -> Snapshot | None:
+        """Read the snapshot that this step made, and track it from now on."""
+        rows = self.snapshots.new_rows()
+        if not rows:
+            return None
+        contents = self.snapshots.read(rows[0])
+        snapshot = Snapshot(rows[0], contents, is_manual, self.is_full)
+        self.snapshots.by_step[self.number] = snapshot
+        return snapshot
+
+    def require_snapshot(self, keys: Keys, *, is_manual: bool = False) -> Snapshot:
+        """The step succeeded, so the snapshot it requested must hold these keys."""
+        guarantee = 5 if is_manual else 4
+        snapshot = self.record_snapshot(is_manual=is_manual)
+        if snapshot is None:
+            raise GuaranteeError(guarantee, "it succeeded, but there is no snapshot")
+        snapshot.require(keys, guarantee)
+        return snapshot
