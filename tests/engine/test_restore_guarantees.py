@@ -13,7 +13,7 @@ from clusters.models import Cluster, Observation, Snapshot
 from clusters.queries import Wish
 from clusters.queries.finding import find_snapshot
 from tests.engine.conftest import ASKER
-from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken, write
+from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken
 
 __all__ = ["place", "taken"]
 
@@ -149,11 +149,12 @@ def test_a_recovery_is_rejected_if_the_quorum_has_returned(cluster, world, finis
 
 def test_a_recovery_prefers_a_stopped_member_to_a_lagging_one(cluster, world, succeed):
     Cluster.objects.update(hands_off=True)
-    world.crash("a-etcd3")
-    write(world, "a", 5)
-    world.crash("a-etcd2")
-    lose(world, "etcd1")
     driver = MemoryDriver(world.socket)
+    driver.stop_instance(driver.find_instance("a-etcd3").id)
+    for _ in range(5):
+        world.write(queries.cluster_page("a").endpoints[1])
+    driver.stop_instance(driver.find_instance("a-etcd2").id)
+    lose(world, "etcd1")
     driver.start_instance(driver.find_instance("a-etcd3").id)
     succeed(actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"]))
     assert revision("a") == 6
