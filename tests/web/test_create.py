@@ -97,7 +97,7 @@ def test_every_advanced_field_reaches_the_definition(visitor):
         ("network", "a b", "letters, digits, dots"),
         ("cluster_token", "a b", "letters, digits, dots"),
         ("options.heartbeat_interval", "1", "Use a whole number from 10 to 10000 ms"),
-        ("options.heartbeat_interval", "fast", "Enter a whole number."),
+        ("options.heartbeat_interval", "fast", "Use a whole number from 10"),
         ("options.election_timeout", "100", "at least five times"),
         ("options.auto_compaction_retention", "soon", "Use a duration such as 1h"),
     ],
