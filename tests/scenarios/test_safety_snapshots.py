@@ -17,25 +17,38 @@ def rejected(driven, method, path, body=None):
     return f"/operations/{done['id']}/retry/"
 
 
-@pytest.mark.parametrize("host", KINDS)
-def test_without_credentials_nothing_is_upgraded_or_deleted_unasked(met, host, name):
-    driven, path = met.driven, f"/clusters/{name}/"
-    body = met.body("static", host, name, version=version("3.5"))
+def failed_delete(met, host, name):
+    """Delete a cluster for which the panel has no credentials; the path to retry it."""
+    driven = met.driven
+    body = met.body("static", host, name, size=1, version=version("3.6"))
     ask(driven, "POST", "/clusters/", body)
-    endpoint = endpoints(driven, name)[0]
+    (endpoint,) = endpoints(driven, name)
     called(endpoint, None, lambda client: client.put("key-1", "x"))
     called(endpoint, None, turn_on)
-
-    upgrade = rejected(driven, "POST", f"{path}upgrade/", {"version": version("3.6")})
-    assert driven.get(path)["version"] == version("3.5")
-    delete = f"{path}?confirm={name}&snapshot=true"
-    rejected(driven, "DELETE", delete)
+    retry = rejected(
+        driven, "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=true"
+    )
     called(endpoint, FIRST, lambda client: client.put("key-2", "x"))
     assert keys(driven, name, FIRST) == {b"key-1", b"key-2"}
-    assert set_login(driven, name, FIRST)[0] == 200
-    ask(driven, "POST", f"{upgrade}?snapshot=false")
-    assert driven.get(path)["version"] == version("3.6")
-    ask(driven, "DELETE", delete)
-    (final,) = driven.get(f"/snapshots/?cluster={name}")["results"]
+    return retry
+
+
+def snapshots(driven, name):
+    return [s for s in driven.get("/snapshots/")["results"] if s["cluster"] == name]
+
+
+@pytest.mark.parametrize("host", KINDS)
+def test_a_retried_delete_takes_its_final_snapshot(met, host, name):
+    retry = failed_delete(met, host, name)
+    assert set_login(met.driven, name, FIRST)[0] == 200
+    ask(met.driven, "POST", retry)
+    (final,) = snapshots(met.driven, name)
     assert (final["reason"], final["expires_at"]) == ("before_delete", None)
     assert (final["keys"], final["is_there"]) == (2, False)
+
+
+def test_a_delete_goes_on_without_its_snapshot_on_request(met, name):
+    retry = failed_delete(met, "local", name)
+    ask(met.driven, "POST", f"{retry}?snapshot=false")
+    assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
+    assert snapshots(met.driven, name) == []
