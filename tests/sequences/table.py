@@ -174,7 +174,13 @@ ROWS = (
         promises_writes=True,
     ),
     Row(recoveries.recover_lagging, "recover", (*HEALTHY, redundant), weight=1),
-    Row(recoveries.recover_returning, "recover", (*HEALTHY, redundant), weight=1),
+    Row(
+        recoveries.recover_returning,
+        "recover",
+        (*HEALTHY, redundant),
+        lambda w: ["early", "late"],
+        weight=1,
+    ),
     Row(
         recoveries.recover_from_snapshot,
         "recover",

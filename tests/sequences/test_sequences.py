@@ -1,4 +1,4 @@
-"""Fixed sequences and fixed seeds keep guarantees 1 to 5. `make soak` runs long ones."""
+"""Fixed sequences and seeds keep guarantees 1 to 5. `make soak` runs long ones."""
 
 import pytest
 

@@ -4,7 +4,6 @@ from typing import Any
 
 from tests.sequences.checks import check_keys
 from tests.sequences.failures import GuaranteeError
-from tests.sequences.rest import Outcome
 from tests.sequences.snapshots import line
 from tests.sequences.steps.restores import confirm, switch_model, warnings
 from tests.sequences.steps.space import BLOCKED
@@ -40,17 +39,26 @@ def recover_lagging(world: World, _: str) -> None:
     _recover_all_writes(world, ["can_return"])
 
 
-def recover_returning(world: World, _: str) -> None:
-    """The frozen majority returns while the recovery runs."""
+def recover_returning(world: World, when: str) -> None:
+    """The frozen majority returns `early` or `late` in the recovery.
+
+    The recovery may give up then; no write may be lost either way.
+    """
     frozen = list(world.members)[1:]
     for member in frozen:
         world.host.freeze(world.instance(member))
 
     def thaw(operation: Any) -> None:
-        while frozen and operation["steps_total"]:
+        states = {step["kind"]: step["state"] for step in operation["steps"]}
+        is_checked = states.get("prepare_restore", "succeeded") == "succeeded"
+        while frozen and states and (when == "early" or is_checked):
             world.host.thaw(world.instance(frozen.pop()))
 
-    _recover_all_writes(world, ["can_return"], on_progress=thaw)
+    body = {"accept": ["can_return"]}
+    outcome = confirm(world, world.path("recover/"), body, on_progress=thaw)
+    if world.expect(outcome, may_fail=() if frozen else ["has_quorum"]):
+        world.undo = None
+        world.require_snapshot(world.ledger.verified)
 
 
 def recover_from_snapshot(world: World, _: str) -> None:
@@ -76,17 +84,16 @@ def _destroy(world: World, members: list[str]) -> None:
         world.host.destroy(world.instance(member))
 
 
-def _recover(world: World, body: dict[str, Any], **how: Any) -> Outcome:
-    outcome = confirm(world, world.path("recover/"), body, **how)
+def _recover(world: World, body: dict[str, Any]) -> None:
+    outcome = confirm(world, world.path("recover/"), body)
     if (outcome.state, outcome.code) == ("refused", "has_quorum"):
         raise GuaranteeError(5, f"the quorum is gone, but the recovery is {outcome}")
     world.expect(outcome, BLOCKED if world.is_full else ())
     world.undo = None
-    return outcome
 
 
-def _recover_all_writes(world: World, accept: list[str], **how: Any) -> None:
+def _recover_all_writes(world: World, accept: list[str]) -> None:
     """The model stays as it is: a survivor has every acknowledged write."""
     before = world.acknowledged()
-    _recover(world, {"accept": accept}, **how)
+    _recover(world, {"accept": accept})
     world.require_snapshot(before)
