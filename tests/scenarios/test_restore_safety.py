@@ -14,7 +14,7 @@ from tests.scenarios.changing import ask, endpoints
 from tests.scenarios.engineless import engineless_panel
 from tests.scenarios.losing import lose, lose_container
 from tests.scenarios.meeting import KINDS, version
-from tests.scenarios.panels import etcds_of
+from tests.scenarios.panels import etcds_of, ports
 from tests.scenarios.test_restoring import keys
 from tests.up.panels import until
 from tests.writes import Writes
@@ -178,7 +178,7 @@ def test_an_old_etcdutl_is_reported_before_anything_stops_or_replaced(tmp_path):
             tmp_path, "3.5.1", ETCDPANEL_ETCD_RELEASES=mirror.url
         ) as driven,
     ):
-        driven.succeeded(driven.create("old", "local", version="3.5.1", size=1))
+        driven.succeeded(driven.create("old", "local", size=1, **ports(1)))
         (only,) = endpoints(driven, "old")
         empty = snapshot(driven, "old")
         put(only, "key-1")

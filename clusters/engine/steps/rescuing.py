@@ -16,8 +16,12 @@ from clusters.core.text import Text, say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
 from clusters.engine.offline_snapshots import NOTHING_LEFT, save_most_advanced
-from clusters.engine.restore_state import refuse_with_quorum, saved_by, with_old_members
 from clusters.engine.steps.base import Handler
+from clusters.engine.steps.restore_state import (
+    refuse_with_quorum,
+    saved_by,
+    with_old_members,
+)
 from clusters.engine.steps.snapshots import Sight, TakeSnapshot
 from clusters.models import Cluster, Snapshot
 

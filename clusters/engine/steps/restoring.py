@@ -18,7 +18,8 @@ from clusters.drivers.base import Restoring
 from clusters.drivers.restoring import ALONE
 from clusters.engine.etcdutl import ensure_etcdutl, ensure_image
 from clusters.engine.job import Job
-from clusters.engine.restore_state import (
+from clusters.engine.steps.base import VOLUME, Handler, foreign
+from clusters.engine.steps.restore_state import (
     HIGHEST,
     TAKEN_BY,
     highest_after_restore,
@@ -28,7 +29,6 @@ from clusters.engine.restore_state import (
     snapshot_of,
     with_old_members,
 )
-from clusters.engine.steps.base import VOLUME, Handler, foreign
 from clusters.models import Operation
 from clusters.models.operation import Kind
 
