@@ -9,7 +9,7 @@ from typing import Any
 from django.db import transaction
 
 from clusters.actions.asking import Asker, active_operation, authorise, once
-from clusters.actions.finding import find_cluster
+from clusters.actions.finding import find_cluster, refuse_outdated
 from clusters.actions.fresh_check import refresh_observation
 from clusters.actions.giving_way import start_instead
 from clusters.actions.trials import try_uploaded
@@ -70,6 +70,7 @@ def restore_in_place(
     def ask() -> Operation:
         refresh_observation(name)
         cluster = find_cluster(name)
+        refuse_outdated(cluster, Kind.RESTORE)
         problems = (*in_place_problems(cluster, row), *away_problems(cluster))
         if wrong := unaccepted(problems, accept):
             raise SpecError(wrong)
@@ -103,6 +104,7 @@ def undo_restore(
     def ask() -> Operation:
         refresh_observation(name)
         cluster = find_cluster(name)
+        refuse_outdated(cluster, Kind.RESTORE)
         earlier = earlier_of(cluster)
         if earlier and shown not in {"", earlier.since.isoformat()}:
             raise ConflictError(
@@ -145,6 +147,7 @@ def recover_cluster(
     def ask() -> Operation:
         _refuse_unconfirmed(cluster.name, confirm)
         refresh_observation(cluster.name)
+        refuse_outdated(cluster, Kind.RECOVER)
         found = recovery(cluster.name, hosts)
         if wrong := unaccepted(found.problems, accept):
             raise SpecError(wrong)
