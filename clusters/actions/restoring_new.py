@@ -2,15 +2,20 @@
 
 import uuid
 from collections.abc import Sequence
+from dataclasses import replace
 
 from django.db import transaction
 
 from clusters.actions.asking import Asker, authorise
 from clusters.actions.clusters import create_cluster
+from clusters.core.default_host import with_host
 from clusters.core.errors import SpecError
+from clusters.core.request import ClusterRequest
 from clusters.core.restore_settings import UNCHANGED, RestoreSettings, snapshot_problems
 from clusters.core.snapshots import Manifest
+from clusters.core.version_choice import with_full_version
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.queries.offers import host_offers
 from clusters.queries.restoring_new import request_like
 from clusters.queries.snapshots import kept_snapshot
 
@@ -30,13 +35,21 @@ def restore_as_new(
     """
     authorise(asker)
     row = kept_snapshot(snapshot_id)
-    request = settings.apply(request_like(row, name, hosts, accept))
+    default = request_like(row, name, hosts, accept)
+    request = _resolved(settings, default).apply(default)
     if problems := tuple(snapshot_problems(request, Manifest.from_json(row.manifest))):
         raise SpecError(problems)
     with transaction.atomic():
         operation = create_cluster(asker, request)
         _keep_login(operation, row)
     return operation
+
+
+def _resolved(settings: RestoreSettings, default: ClusterRequest) -> RestoreSettings:
+    """Resolve a version such as 3.6, so that it can be compared with the snapshot's."""
+    offers = host_offers()
+    placed = with_host(replace(default, version=settings.version), offers)
+    return replace(settings, version=with_full_version(placed, offers).version)
 
 
 def _keep_login(operation: Operation, row: Snapshot) -> None:

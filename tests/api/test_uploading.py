@@ -53,11 +53,11 @@ def test_a_new_cluster_takes_a_version_size_ports_and_options(api, docker):
     row = api.post("/snapshots/", sample("3.5")).json()
     path = f"/snapshots/{row['id']}/restore/"
     body = {
-        "version": "3.6.17",
+        "version": "3.6",
         "size": 1,
         "client_ports": [14001],
         "peer_ports": [14002],
-        "options": {"max_wals": 7, "log_level": None},
+        "options": {"ETCD_MAX_WALS": "7", "log-level": None},
     }
     assert api.post(path, {"in_place": True, **body}).json()["errors"].keys() == {*body}
     assert api.post(path, {"name": "back", **body}).status_code == 202

@@ -57,6 +57,7 @@ def test_settings_replace_those_of_the_old_cluster(taken, finish):
 def test_bad_settings_create_nothing(taken):
     for settings, code in (
         ({"version": "3.5.36"}, "snapshot_newer"),
+        ({"version": "3.5"}, "snapshot_newer"),
         ({"version": "latest!"}, "version_unknown"),
         ({"size": 2}, "size_even"),
         ({"options": {"max_walls": None}}, "option_invalid"),

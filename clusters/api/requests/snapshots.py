@@ -5,6 +5,7 @@ from rest_framework import serializers
 from clusters.api.fields import (
     Duration,
     Flag,
+    Options,
     OptionValue,
     StrictSerializer,
     Text,
@@ -78,7 +79,7 @@ class RestoreBody(StrictSerializer):
     )
     client_ports = Wholes(required=False, help_text=_PORTS)
     peer_ports = Wholes(required=False, help_text=_PORTS)
-    options = serializers.DictField(
+    options = Options(
         child=OptionValue(allow_null=True),
         required=False,
         help_text="etcd options that differ from the old cluster's; null for etcd's "
