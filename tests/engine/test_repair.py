@@ -51,7 +51,7 @@ def test_a_member_whose_data_is_gone_is_reported_and_never_started_empty(
     assert not Operation.objects.filter(kind="repair").exists()
     page = queries.cluster_page("a")
     assert page.verdict.do == (
-        "Replace etcd3: a new member copies the data from the others."
+        "Replace etcd2: a new member copies the data from the others."
     )
     lost = next(row for row in page.members if row.name == "etcd2")
     assert lost.cause == "member_lost"

@@ -1,12 +1,15 @@
-"""The list, the banner, the member table and the command line tell one true story."""
+"""The list, the banner, the member table and the command line give the same advice."""
 
 import pytest
-from clusters.management.next_step import COMMANDS, next_step_lines
 from django.core.management import load_command_class
 
-from clusters import queries
+from clusters import actions, queries
 from clusters.engine import watch
+from clusters.management.next_step import COMMANDS, next_step_lines
+from clusters.models import Snapshot
 from clusters.queries.next_acts import NextAct
+from clusters.web.timeline import timeline
+from tests.engine.conftest import ASKER
 
 
 def lose(world, cluster, *members):
@@ -68,6 +71,15 @@ def test_durations_restart_with_the_condition(cluster, world, change):
     alone = lose(world, cluster, "etcd2", "etcd3").members[0]
     assert alone.condition == "not_serving"
     assert alone.since > restarted.since
+
+
+def test_final_steps_are_listed_last(cluster, finish):
+    finish(actions.take_snapshot(ASKER, "a"))
+    snapshot = Snapshot.objects.get().pk
+    done = finish(actions.restore_in_place(ASKER, snapshot, confirm="a"))
+    titles = [phase.title for phase in timeline(done).phases]
+    assert "Members" in titles
+    assert titles[-1] == "Final steps"
 
 
 def test_fault_tolerance_names_a_shared_host(cluster):

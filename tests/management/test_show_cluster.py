@@ -84,11 +84,9 @@ def test_what_mends_it_stands_below_the_verdict(manage, running):
         },
         cluster=Cluster.objects.get(),
     )
-    assert manage("show_cluster", "a").out.splitlines()[:8] == [
+    assert manage("show_cluster", "a").out.splitlines()[:6] == [
         "a: degraded. It is full.",
         "Next step: Free space in the database",
-        "    etcdpanel free-space a",
-        "With etcdctl:",
         "    etcdctl defrag",
         "    etcdctl alarm disarm",
         "auth_on: A login.",

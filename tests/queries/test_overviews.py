@@ -116,7 +116,8 @@ def test_what_an_earlier_panel_saw_is_told_in_its_words(docker, observe):
     cluster_row()
     observe("a", serving=2)
     (row,) = queries.overview().rows
-    assert (row.cause, row.act) == (row.verdict.what, row.verdict.do)
+    assert row.cause == row.verdict.what
+    assert row.act == queries.cluster_page("a").next_act.words
     assert row.db_size is None
 
 

@@ -1,5 +1,7 @@
 """Success means that writes work, and requests are decided on the current state."""
 
+from itertools import islice
+
 import pytest
 
 from clusters.etcd.compat import etcdrpc, grpc, open_client
@@ -25,9 +27,9 @@ def create(met, name, host="local", line="3.6", size=3):
 
 
 def accepts(endpoint, key="key"):
-    """Whether a put of 500 KB is accepted; a timeout is retried."""
+    """Whether a put of 100 KB is accepted; a timeout is retried."""
     host, _, port = endpoint.rpartition(":")
-    request = etcdrpc.PutRequest(key=key.encode(), value=b"x" * 500_000)
+    request = etcdrpc.PutRequest(key=key.encode(), value=b"x" * 100_000)
 
     def attempt():
         try:
@@ -57,7 +59,7 @@ def next_step(driven, name, offer):
 
 def test_free_space_shrinks_every_member(met, name):
     endpoint = create(met, name, "docker", "3.7")
-    assert not all(accepts(endpoint) for _ in range(200))
+    assert not all(accepts(endpoint) for _ in range(1000))
     assert (
         "free-space" in blocked(met.driven, f"/clusters/{name}/clear-alarms/")["advice"]
     )
@@ -70,7 +72,10 @@ def test_free_space_shrinks_every_member(met, name):
 def test_a_database_full_of_current_keys_needs_a_larger_quota(met, name):
     driven, path = met.driven, f"/clusters/{name}/"
     endpoint = create(met, name, line="3.5", size=1)
-    assert not all(accepts(endpoint, f"key{number}") for number in range(200))
+    keys = (f"key{number:04}" for number in range(1000))
+    assert all(accepts(endpoint, key) for key in islice(keys, 120))
+    ask(driven, "POST", f"{path}free-space/", {})  # so that few free pages are left
+    assert not all(accepts(endpoint, key) for key in keys)
 
     assert "Nothing to reclaim" in blocked(driven, f"{path}free-space/")["explanation"]
     quota = next_step(driven, name, "raise_quota")["quota"]

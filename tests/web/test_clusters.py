@@ -37,6 +37,10 @@ def test_the_empty_list_explains_and_offers_the_first_cluster(visitor):
 def test_a_row_says_the_state_its_cause_and_what_to_do(visitor, docker, at_the_look):
     cluster = builders.cluster_row("demo")
     watched(cluster, [STARTED, STARTED, MemberStatus.UNSTARTED], 2)
+    for member in cluster.members.all():
+        serves = member.name != "etcd3"
+        status = STARTED if serves else MemberStatus.UNSTARTED
+        Observation.keep(status, {"serves": serves}, member=member)
     at_the_look(cluster=cluster)
     line = row(visitor.get("/"), "demo")
     for words in (
@@ -50,7 +54,10 @@ def test_a_row_says_the_state_its_cause_and_what_to_do(visitor, docker, at_the_l
     ):
         assert words in line.text
     links = {a.text: a["href"] for a in line.all("a")}
-    assert links == {"demo": "/clusters/demo/", "Start etcd3": "/clusters/demo/"}
+    assert links == {
+        "demo": "/clusters/demo/",
+        "Wait: the panel starts etcd3 again": "/clusters/demo/",
+    }
     full = [dot for dot in line.all("i", cls="pip") if "full" in dot.classes]
     assert len(full) == 2
 

@@ -46,7 +46,7 @@ def test_without_a_quorum_there_is_no_button_but_a_way_out(visitor, docker):
     row = builders.cluster_row("demo")
     builders.observed(row, lost=["etcd2", "etcd3"])
     page = visitor.get(PAGE)
-    assert "snapshot save backup.db" in page.text
+    assert "recover the cluster" in page.text
     assert not page.root.all("button", type="submit", cls="primary")
     assert visitor.post(PAGE).status == 422
     assert not Operation.objects.exists()
