@@ -6,8 +6,10 @@ majority has all of them. Its volume is only read; etcd runs on a copy.
 
 import hashlib
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from clusters.core.errors import BackendError, Unavailable
@@ -47,8 +49,10 @@ def save_most_advanced(
     volumes. A member that lags is used only if the data of those ahead is damaged."""
     cluster = Cluster.objects.get(name=job.spec.name)
     divergent = odd_ones(cluster)
+    with ThreadPoolExecutor() as threads:
+        found = threads.map(partial(_source, job), members)
     sources = sorted(
-        filter(None, (_source(job, member) for member in members)),
+        filter(None, found),
         key=lambda source: (source.position, source.member.name not in divergent),
         reverse=True,
     )

@@ -1,8 +1,6 @@
 """Files for containers, as the archives in which an engine takes them."""
 
 import io
-import re
-import shutil
 import tarfile
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
@@ -74,25 +72,18 @@ def streamed(name: str, file: Path, progress: Progress, stop: Stop) -> Iterator[
 
 def content(packed: Iterable[bytes]) -> Iterator[bytes]:
     """That of the one file in an archive, which is never whole in memory."""
-    with tarfile.open(fileobj=_Stream(packed), mode="r|", bufsize=_PIECE) as archive:
-        entry = archive.next()
-        file = archive.extractfile(entry) if entry else None
+    for _, file in entries(packed):
         while file is not None and (piece := file.read(_PIECE)):
             yield piece
 
 
-def extract_last(packed: Iterable[bytes], names: re.Pattern[str], to: IO[bytes]) -> str:
-    """Extract the matching file whose name sorts last; that name, or "" if none."""
-    last = ""
+def entries(
+    packed: Iterable[bytes],
+) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
+    """Each entry of an archive; a file can be read until the next one is requested."""
     with tarfile.open(fileobj=_Stream(packed), mode="r|", bufsize=_PIECE) as archive:
         for entry in archive:
-            name = PurePosixPath(entry.name).name
-            is_later = entry.isfile() and names.fullmatch(name) and name > last
-            if is_later and (file := archive.extractfile(entry)):
-                last = name
-                to.truncate(to.seek(0))
-                shutil.copyfileobj(file, to, _PIECE)
-    return last
+            yield entry, archive.extractfile(entry) if entry.isfile() else None
 
 
 class _Stream(io.RawIOBase):

@@ -6,8 +6,7 @@ import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from tempfile import NamedTemporaryFile, TemporaryFile
-from typing import IO, Any
+from typing import Any
 
 import docker.errors
 
@@ -18,7 +17,6 @@ from clusters.core.revisions import FIRST_ETCDUTL
 from clusters.disk import refusals_told
 from clusters.drivers.base import (
     STOP_SECONDS,
-    WRITTEN,
     Progress,
     Rescued,
     Rescuing,
@@ -26,7 +24,7 @@ from clusters.drivers.base import (
     Restoring,
     Stop,
 )
-from clusters.drivers.docker import archives, recipe
+from clusters.drivers.docker import archives, data_directory, recipe
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.etcdctl import Etcdctl
 from clusters.drivers.docker.looking import Looking
@@ -38,7 +36,6 @@ from clusters.drivers.restoring import (
     login_of_its_time,
     not_restored,
     silent_trial,
-    wal_errors,
 )
 from clusters.etcd import wal
 
@@ -95,9 +92,7 @@ class Restoration(Looking):
             _remove_all(client, names, copy)
             holder = _create(client, recipe.holder(asked, asked.volume), names[0])
             try:
-                with wal_errors(), TemporaryFile() as segment:
-                    name = _download_segment(client, holder, segment)
-                    return wal.last_position(name, segment) if name else None
+                return data_directory.wal_position(client, holder)
             finally:
                 _remove(client, holder)
 
@@ -112,7 +107,7 @@ class Restoration(Looking):
                 client.create_volume(copy, labels=dict(asked.labels))
                 old = _create(client, recipe.holder(asked, asked.volume), names[0])
                 made = _create(client, recipe.survivor(asked, copy), names[2])
-                _copy_committed(client, old, made, stop)
+                data_directory.copy_committed(client, old, made, stop)
                 client.start(made)
                 if not _becomes_ready(client, made, stop):
                     raise copy_did_not_start(_log(client, made))
@@ -133,26 +128,6 @@ def _download(archive: Iterable[bytes], target: Path) -> None:
             with refusals_told(target.parent):
                 file.write(piece)
                 file.flush()
-
-
-def _copy_committed(client: Client, source: str, target: str, stop: Stop) -> None:
-    """Copy a data directory, and commit all WAL entries in the copy."""
-    pieces, _ = client.get_archive(source, f"{DATA_DIR}/member")
-    client.put_archive(target, DATA_DIR, pieces)
-    with wal_errors(), NamedTemporaryFile() as segment:
-        name = _download_segment(client, source, segment)
-        wal.commit_all(name, segment)
-        packed = archives.streamed(name, Path(segment.name), lambda _: None, stop)
-        client.put_archive(target, f"{DATA_DIR}/{WRITTEN}", packed)
-
-
-def _download_segment(client: Client, container: str, file: IO[bytes]) -> str:
-    """Write the newest WAL segment to the file; its name, or "" if there is none."""
-    try:
-        pieces, _ = client.get_archive(container, f"{DATA_DIR}/{WRITTEN}")
-    except docker.errors.NotFound:
-        return ""
-    return archives.extract_last(pieces, wal.SEGMENT, file)
 
 
 def remove_work(client: Client, volume: str) -> bool:

@@ -1,0 +1,89 @@
+"""Read and copy the data directory of a stopped member, through the engine's API."""
+
+import shutil
+import tarfile
+from collections.abc import Iterable, Iterator
+from pathlib import PurePosixPath
+from tempfile import TemporaryFile
+from typing import IO
+
+import docker.errors
+
+from clusters.core.container import DATA_DIR
+from clusters.drivers.base import WRITTEN, Stop
+from clusters.drivers.docker import archives
+from clusters.drivers.docker.client import Client
+from clusters.drivers.restoring import cut_off, wal_errors
+from clusters.etcd import wal
+
+_PIECE = 1024**2
+
+
+def wal_position(client: Client, container: str) -> wal.Position | None:
+    """The API lists no directories, so all segments are read to find the newest."""
+    try:
+        archive, _ = client.get_archive(container, f"{DATA_DIR}/{WRITTEN}")
+    except docker.errors.NotFound:
+        return None
+    newest = ""
+    with wal_errors(), TemporaryFile() as segment:
+        for entry, file in archives.entries(archive):
+            if file and _segment_name(entry) > newest:
+                newest = _segment_name(entry)
+                _overwrite(segment, file)
+        return wal.last_position(newest, segment) if newest else None
+
+
+def copy_committed(client: Client, source: str, target: str, stop: Stop) -> None:
+    """Copy the directory to another container, with all WAL entries committed."""
+    archive, _ = client.get_archive(source, f"{DATA_DIR}/member")
+    with wal_errors(), TemporaryFile() as segment:
+        client.put_archive(target, DATA_DIR, _committed(archive, segment, stop))
+
+
+def _committed(
+    archive: Iterable[bytes], segment: IO[bytes], stop: Stop
+) -> Iterator[bytes]:
+    """The archive without preallocated files. The newest segment so far waits in
+    `segment`, until a newer one arrives or it turns out to be the last."""
+    newest: tarfile.TarInfo | None = None
+    for entry, file in archives.entries(archive):
+        if file and _segment_name(entry) > (_segment_name(newest) if newest else ""):
+            if newest:
+                yield from _packed(newest, segment, stop)
+            newest = entry
+            _overwrite(segment, file)
+        elif not entry.name.endswith(".tmp"):
+            yield from _packed(entry, file, stop)
+    if newest is None:
+        raise wal.DamagedLogError
+    wal.commit_all(_segment_name(newest), segment)
+    newest.size = segment.tell()
+    segment.seek(0)
+    yield from _packed(newest, segment, stop)
+    yield bytes(2 * tarfile.BLOCKSIZE)
+
+
+def _packed(
+    entry: tarfile.TarInfo, file: IO[bytes] | None, stop: Stop
+) -> Iterator[bytes]:
+    yield entry.tobuf()
+    while file and (piece := file.read(_PIECE)):
+        if stop():
+            raise cut_off()
+        yield piece
+    if padding := -entry.size % tarfile.BLOCKSIZE:
+        yield bytes(padding)
+
+
+def _segment_name(entry: tarfile.TarInfo) -> str:
+    """Empty unless it is a WAL segment."""
+    name = PurePosixPath(entry.name).name
+    return name if wal.SEGMENT.fullmatch(name) else ""
+
+
+def _overwrite(target: IO[bytes], source: IO[bytes]) -> None:
+    target.seek(0)
+    shutil.copyfileobj(source, target, _PIECE)
+    target.truncate()
+    target.seek(0)
