@@ -39,7 +39,7 @@ def client_address(request: HttpRequest) -> str:
     return str(ipaddress.IPv6Network((int(address), 64), strict=False).network_address)
 
 
-class Backend(AxesStandaloneBackend):  # type: ignore[misc]
+class Backend(AxesStandaloneBackend):
     """Refuses a locked-out client before its password is checked."""
 
     def authenticate(self, request: HttpRequest | None, **credentials: Any) -> None:
@@ -83,7 +83,8 @@ def _is_locked_out(request: HttpRequest) -> bool:
 
 def locked_out(request: HttpRequest, *_: object) -> HttpResponse:
     """The same answer for right and wrong passwords, and for unknown users."""
-    seconds = int(get_cool_off(request).total_seconds())
+    cool_off = get_cool_off(request)
+    seconds = int(cool_off.total_seconds()) if cool_off else 0
     context = {"minutes": seconds // 60}
     response = render(request, "registration/locked_out.html", context, status=429)
     response["Retry-After"] = seconds

@@ -262,6 +262,10 @@ class Driver(Protocol):
         """
         ...
 
+    def free_bytes(self, volume: str) -> int | None:
+        """Free space on the disk of a volume; None if the panel cannot see it."""
+        ...
+
     def data_dir(self, volume: str) -> str:
         """The path of the data as the member sees it."""
         ...

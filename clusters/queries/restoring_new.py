@@ -64,7 +64,7 @@ def request_like(
     )
 
 
-def default_request(snapshot_id: UUID) -> ClusterRequest:
+def default_request(snapshot_id: UUID | str) -> ClusterRequest:
     """What the new cluster gets if the user changes nothing."""
     row = kept_snapshot(snapshot_id)
     return request_like(row, row.cluster_name, (), ())
@@ -103,7 +103,8 @@ def _is_port_pair(pair: object) -> bool:
     match pair:
         case [int(client), int(peer)]:
             return all(FIRST_PORT <= port <= LAST_PORT for port in (client, peer))
-    return False
+        case _:
+            return False
 
 
 def _release_for(taken: Manifest, hosts: Sequence[str]) -> str:

@@ -22,7 +22,9 @@ def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
     now = timezone.now().timestamp()
     return {
         key: datetime.fromtimestamp(int(at), UTC)
-        for one in SnapshotSchedule.objects.filter(pk__in=clusters, is_stale=False)
+        for one in SnapshotSchedule.objects.filter(
+            cluster__pk__in=clusters, is_stale=False
+        )
         for key, at in expiry(taken[str(one.pk)], one.rule, one.hours, now).items()
         if key not in permanent
     }

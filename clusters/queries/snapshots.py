@@ -164,7 +164,7 @@ def last_proof(cluster_uuid: str) -> ProofView | None:
 
 def failed_test(cluster_uuid: str) -> str:
     """Why the cluster's latest test restore failed; empty if it did not."""
-    failed = _failed_tests().filter(cluster=cluster_uuid).last()
+    failed = _failed_tests().filter(cluster__pk=cluster_uuid).last()
     if failed is None:
         return ""
     since = failed.created_at.replace(microsecond=0)

@@ -90,7 +90,7 @@ def read_compose(
     Of several clusters in the file, the one that `service` belongs to is read.
     """
     notes = Notes(in_containers=in_containers)
-    bodies = whole_services(document, notes)
+    bodies: Mapping[str, Mapping[str, object]] = whole_services(document, notes)
     if service:
         bodies = _without_other_clusters(service, bodies, document, notes, repository)
     services = tuple(_etcd_services(bodies, document, notes, repository))

@@ -246,11 +246,10 @@ def _emptied(job: Job, seen: InstanceSeen | None) -> Failed | None:
     has_voted = job.formed and job.member.role == Role.VOTER
     if seen is None or not has_voted or job.driver.holds_data(seen.id):
         return None
-    others = [voter for voter in job.spec.voters if voter != job.member]
     return Failed(
         code=lost.CODE,
         why=lost.why_lost(job.spec, job.member),
-        advice=lost.way_out(job.spec, others),
+        advice=lost.REPLACE,
     )
 
 

@@ -28,7 +28,7 @@ TAKEN_BY = {OWN: StepKind.RESCUE_DATA, EARLIER: StepKind.SAVE_EARLIER_DATA}
 def result_of(job: Job, kind: StepKind) -> Mapping[str, Any]:
     """The result of a finished step of this operation; empty if there is none."""
     done = StepRecord.objects.filter(
-        operation=job.operation, kind=kind, state=StepState.SUCCEEDED
+        operation__pk=job.operation, kind=kind, state=StepState.SUCCEEDED
     )
     return done.values_list("result", flat=True).first() or {}
 
