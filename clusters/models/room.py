@@ -61,7 +61,9 @@ def keys_in_use() -> set[str]:
     if not active:
         return set()
     read = [str(request.get("snapshot")) for request in active.values()]
-    used = Q(key__in=read) | Q(manifest__operation__in=[str(pk) for pk in active])
+    used = Q(key__in=read)
+    for pk in active:  # a restore writes OPERATION/STEP
+        used |= Q(manifest__operation__startswith=str(pk))
     return set(Snapshot.objects.filter(used).values_list("key", flat=True))
 
 

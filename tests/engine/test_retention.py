@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError, SpecError
-from clusters.engine import scheduled, wiring
+from clusters.engine import scheduled, sweep, wiring
 from clusters.models import Cluster, Installation, Operation, Snapshot, SnapshotSchedule
 from clusters.queries.finding import find_snapshot
 from tests.engine.conftest import ASKER
@@ -89,11 +89,12 @@ def test_a_drop_in_keys_is_remembered_after_the_empty_snapshot_is_gone(stored):
     assert after_retention(cap=0) == {good, newest}
 
 
-def test_a_snapshot_in_use_is_deleted_by_nobody(stored):
+@pytest.mark.parametrize("step", ["", "/rescue_data"])
+def test_a_snapshot_in_use_is_deleted_by_nobody(stored, step):
     keep_only_the_newest()
     read, newest = stored(2), stored(0)
     operation = actions.prove_snapshot(ASKER, read.pk)
-    taken = stored(500, "before_change", operation=str(operation.pk))
+    taken = stored(500, "before_change", operation=f"{operation.pk}{step}")
     for row in (read, taken):
         with pytest.raises(ConflictError, match="uses this snapshot"):
             actions.delete_snapshot(ASKER, row.pk)
@@ -120,6 +121,25 @@ def test_the_cap_thins_a_deleted_cluster_but_not_an_unknown_one(
     finish(delete())
     assert len(after_retention()) == 5
     assert after_retention(cap=0) == {newest, final, *unknown}
+
+
+def test_a_full_cap_blocks_no_restore_undo_or_recovery(
+    cluster, finish, settings, world
+):
+    finish(actions.take_snapshot(ASKER, "a"))
+    settings.PANEL_SNAPSHOTS_GB = 0
+    restore = actions.restore_in_place(ASKER, Snapshot.objects.get().pk, confirm="a")
+    assert finish(restore).state == "succeeded"
+    after_retention(cap=0)
+    assert finish(actions.undo_restore(ASKER, "a", confirm="a")).state == "succeeded"
+    actions.set_hands_off(ASKER, "a", hands_off=True)
+    for name in ("a-etcd1", "a-etcd2"):
+        world.remove(name)
+    sweep.look_at_clusters()
+    recovery = actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"])
+    assert finish(recovery).state == "succeeded"
+    reasons = sorted(row.manifest["reason"] for row in after_retention(cap=0))
+    assert reasons == ["before_restore", "before_restore", "manual", "recovery"]
 
 
 def test_a_pin_in_the_manifest_overrides_an_older_database(stored):
