@@ -54,7 +54,11 @@ def failing_snapshot(world: World, change: str) -> None:
 
 def _enable(etcd: Connection) -> None:
     calls = (
-        (etcd.auth.UserAdd, etcdrpc.AuthUserAddRequest(name=USER, hashedPassword=HASH)),
+        (etcd.auth.UserAdd, etcdrpc.AuthUserAddRequest(name=USER, password=PASSWORD)),
+        (
+            etcd.auth.UserChangePassword,
+            etcdrpc.AuthUserChangePasswordRequest(name=USER, hashedPassword=HASH),
+        ),
         (etcd.auth.RoleAdd, etcdrpc.AuthRoleAddRequest(name="root")),
         (
             etcd.auth.UserGrantRole,
