@@ -3,16 +3,18 @@
 One cluster of three holds the data. A snapshot by the panel asks all members for their
 hashes, streams one of them to its disk, checks the sum and writes a manifest; the
 reference is `etcdctl snapshot save` of the same member. A restore in place makes three
-new data folders, ends the members and starts them anew; the reference is a script that
-does the same with `etcdutl` and knows every name before.
+new data folders with a bumped revision, stops the members, saves a safety snapshot,
+starts the members and verifies a write; the reference is `restore_script.py`.
 """
 
+import os
 import shutil
 import subprocess
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,8 +26,8 @@ from tests.bench import members, pairs
 from tests.bench.living import SIZE
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
-from tests.bench.readiness import await_all
 from tests.bench.rest import Door
+from tests.bench.restore_script import ScriptedCluster
 from tests.ports import free_ports
 from tests.up.panels import Panel
 
@@ -43,7 +45,12 @@ def measure(count: int) -> list[Outcome]:
             sides = Sides(panel, door, etcd, endpoints)
             sides.await_the_daily_test()
             saved = pairs.in_turn(count, sides.saves, sides.saves_by_tool)
-            restored = pairs.in_turn(count, sides.restores, sides.restores_by_tool)
+            snapshot = sides.newest()  # each restore adds a newer safety snapshot
+            restored = pairs.in_turn(
+                count,
+                partial(sides.restores, snapshot),
+                partial(sides.restores_by_tool, snapshot),
+            )
     what = f"{PUTS * PUT_BYTES // 10**6} MB in {SIZE} members of etcd {etcd.name}"
     return [
         of_ratios("snapshot", SNAPSHOT_TARGET, pairs.ratios_of(saved), [what]),
@@ -110,64 +117,20 @@ class Sides:
         file.unlink()
         return took, {}
 
-    def restores(self, _number: int) -> pairs.Timed:
-        newest = self.newest()
+    def restores(self, snapshot: dict[str, Any], _number: int) -> pairs.Timed:
         body = {"in_place": True, "confirm": NAME}
-        return self.door.timed(f"/snapshots/{newest['id']}/restore/", body)[0], {}
+        os.sync()  # as before the script
+        return self.door.timed(f"/snapshots/{snapshot['id']}/restore/", body)[0], {}
 
-    def restores_by_tool(self, number: int) -> pairs.Timed:
-        """Of the same file, beside the members of the panel, at ports of its own."""
-        newest = self.newest()
-        file = self.host.parent.parent / newest["path"]
-        ports = free_ports(2 * SIZE)
-        urls = {f"m{n}": f"http://127.0.0.1:{ports[SIZE + n]}" for n in range(SIZE)}
+    def restores_by_tool(self, snapshot: dict[str, Any], number: int) -> pairs.Timed:
+        """Of the same file, into a cluster of its own with the same data."""
+        file = self.host.parent.parent / snapshot["path"]
         folder = self.aside / f"restored-{number}"
-        began = time.monotonic()
-        self.restored(file, folder, urls)
-        running = [
-            self.started(folder / name, name, url, ports[n])
-            for n, (name, url) in enumerate(urls.items())
-        ]
-        await_all([f"127.0.0.1:{port}" for port in ports[:SIZE]])
-        took = time.monotonic() - began
-        for process in running:
-            process.kill()
-            process.wait()
-        shutil.rmtree(folder)
-        return took, {}
-
-    def restored(self, file: Path, folder: Path, urls: dict[str, str]) -> None:
-        everybody = ",".join(f"{name}={url}" for name, url in urls.items())
-        making = [
-            subprocess.Popen(
-                [
-                    *(self.etcd / "etcdutl", "snapshot", "restore", file),
-                    *(f"--data-dir={folder / name}", f"--name={name}"),
-                    f"--initial-cluster={everybody}",
-                    f"--initial-advertise-peer-urls={url}",
-                ],
-                stderr=subprocess.DEVNULL,
-            )
-            for name, url in urls.items()
-        ]
-        assert [process.wait() for process in making] == [0] * SIZE
-
-    def started(
-        self, data: Path, name: str, peer: str, port: int
-    ) -> subprocess.Popen[bytes]:
-        client = f"http://127.0.0.1:{port}"
-        return subprocess.Popen(
-            [
-                *(self.etcd / "etcd", f"--name={name}", f"--data-dir={data}"),
-                *(f"--listen-client-urls={client}", f"--listen-peer-urls={peer}"),
-                f"--advertise-client-urls={client}",
-                f"--initial-advertise-peer-urls={peer}",
-                f"--initial-cluster={name}={peer}",
-                "--initial-cluster-state=existing",
-            ],
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
-        )
+        with closing(ScriptedCluster(self.etcd, folder, SIZE)) as cluster:
+            cluster.prepare(file)
+            began = time.monotonic()
+            cluster.restore(file, snapshot["revision"])
+            return time.monotonic() - began, {}
 
     def run(self, program: str, *words: str) -> None:
         subprocess.run(
