@@ -73,10 +73,7 @@ class Restoration(Looking):
                 client.start(made)
                 etcdctl = Etcdctl(client, made, self.login)
                 with login_of_its_time():
-                    if not (
-                        _becomes_ready(client, made, stop) and _takes_writes(etcdctl)
-                    ):
-                        raise silent_trial()
+                    _await_writes(client, made, etcdctl, stop)
                     return _asked(etcdctl, revision)
             finally:
                 _remove(client, name, asked.volume)
@@ -196,11 +193,14 @@ def _becomes_ready(client: Client, made: str, stop: Stop) -> bool:
     return True
 
 
-def _takes_writes(etcdctl: Etcdctl) -> bool:
-    """Partly restored data never does. Alarms stored in the snapshot would refuse the
-    write too, so they are disarmed first."""
+def _await_writes(client: Client, made: str, etcdctl: Etcdctl, stop: Stop) -> None:
+    """Partly restored data accepts no write. Alarms stored in the snapshot would refuse
+    it too, so they are disarmed first."""
+    if not _becomes_ready(client, made, stop):
+        raise silent_trial()
     etcdctl.run("alarm", "disarm")
-    return not etcdctl.run("lease", "grant", "1")[0]
+    if etcdctl.run("lease", "grant", "1")[0]:
+        raise silent_trial()
 
 
 def _asked(etcdctl: Etcdctl, revision: int) -> Restored:
