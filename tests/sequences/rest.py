@@ -96,7 +96,8 @@ class Rest(Driven):
 
         until(is_over, OPERATION_SECONDS, lambda: f"it hangs: {seen}", rarest=0.3)
         can_skip = seen.get("can_skip_snapshot", False)
-        outcome = Outcome(seen["state"], seen["code"], seen["explanation"], can_skip)
+        text = f"{seen['explanation']} {seen['advice']}"
+        outcome = Outcome(seen["state"], seen["code"], text, can_skip)
         if outcome.state == "errored":
             raise SequenceError(f"{method} {path} {outcome}")
         return outcome

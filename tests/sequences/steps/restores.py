@@ -95,7 +95,9 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
         if succeeded:
             raise GuaranteeError(5, "it succeeded, but the old cluster still serves")
         return
-    if not succeeded and world.outcome.code not in BLOCKED:
+    # A cancel that comes after the restored members served must say that it was late.
+    is_told = "restored data stays" in world.outcome.text
+    if not (succeeded or is_told or world.outcome.code in BLOCKED):
         raise SequenceError(f"the data was replaced, but it is {world.outcome}")
     world.down = {}
     had_authentication = world.has_authentication
