@@ -67,4 +67,4 @@ def seen(panel: Remembering, name: str) -> str:
         page = panel.get(f"/clusters/{name}/")
         return page if (page["seen_at"] or "") > asked else None
 
-    return until(fresh)["verdict"]["state"]
+    return until(fresh, rarest=1)["verdict"]["state"]
