@@ -24,6 +24,7 @@ from clusters.core.text import quote, say
 from clusters.disk import refusals_told
 from clusters.snapshots.pages import read_meta
 from clusters.snapshots.strangers import BEGINNING, packing_of, refuse, unsupported
+from clusters.snapshots.xz import open_xz
 
 if sys.version_info >= (3, 14):
     from compression import zstd
@@ -36,10 +37,14 @@ MAX_LAYERS = 4
 _PIECE_BYTES = 1 << 18
 # tarfile reads an extended header into memory, whatever size it declares.
 _MAX_HEADER_BYTES = 1 << 20
+# zipfile does the same with the central directory, in one read.
+_MAX_ZIP_READ_BYTES = 8 << 20
+# lzma and zstd have no exception class for it.
+_MEMORY_LIMIT = re.compile("Memory usage limit|too much memory")
 _DECOMPRESSORS: Mapping[str, Callable[[Any], Any]] = {
     "gzip": gzip.open,
     "bzip2": bz2.open,
-    "xz": lzma.open,
+    "xz": open_xz,
     "zstd": zstd.open,
 }
 # zipfile does not bound the output of one read with the other methods.
@@ -90,6 +95,24 @@ class _Stream(io.RawIOBase):
             pass
 
 
+class _ZipSource(io.RawIOBase):
+    """A seekable file that refuses oversized reads."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+
+    def seekable(self) -> bool:
+        return True
+
+    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
+        return self._file.seek(offset, whence)
+
+    def read(self, size: int = -1) -> bytes:
+        if size > _MAX_ZIP_READ_BYTES:
+            raise _over_limit()
+        return self._file.read(size)
+
+
 class Unpacker:
     """Reads one upload.
 
@@ -105,10 +128,15 @@ class Unpacker:
         self._found: str | None = None
 
     def database(self, file: IO[bytes]) -> Iterator[bytes]:
-        """Its pieces. SpecError, even after the last, unless there is exactly one."""
+        """Yield the database in chunks.
+
+        SpecError, possibly after the last chunk, unless `file` has exactly one.
+        """
         try:
             yield from self._search(file, "", 0)
         except _READ_ERRORS as error:
+            if _MEMORY_LIMIT.search(str(error)):
+                raise unsupported(say("with a dictionary over 128 MB")) from error
             text = say(
                 "The archive is damaged or incomplete ({why}). Copy it again.",
                 why=quote(str(error), 120),
@@ -146,9 +174,10 @@ class Unpacker:
                 stream.header_budget = None
                 if entry.isfile() and (inner := archive.extractfile(entry)):
                     yield from self._search(inner, entry.name, layer)
-                # tarfile keeps every entry until it is closed.
-                entry.name = entry.linkname = ""
-                entry.pax_headers = {}
+                # tarfile keeps every entry and global header until it is closed.
+                entry.name = entry.linkname = entry.uname = entry.gname = ""
+                entry.sparse = None
+                entry.pax_headers, archive.pax_headers = {}, {}
                 stream.header_budget = _MAX_HEADER_BYTES
         stream.header_budget = None
 
@@ -161,7 +190,7 @@ class Unpacker:
             yield from self._zip(copy, layer)
 
     def _zip(self, file: IO[bytes], layer: int) -> Iterator[bytes]:
-        with zipfile.ZipFile(file) as archive:
+        with zipfile.ZipFile(_ZipSource(file)) as archive:
             for entry in archive.infolist():
                 self._count_entry()
                 _check_readable(entry)

@@ -5,6 +5,7 @@ import gzip
 import hashlib
 import lzma
 import zipfile
+import zlib
 from contextlib import suppress
 
 import pytest
@@ -120,3 +121,32 @@ def test_the_unpacked_size_counts_towards_the_disk_cap(tmp_path, monkeypatch):
     monkeypatch.setattr(arriving, "_LOOK_BYTES", MIB)
     packed = gzip.compress(sample() + bytes(8 * MIB))
     assert refusal(tmp_path, packed, room=2 * MIB)[0] == "snapshots_full"
+
+
+def test_xz_streams_may_be_concatenated_and_padded(tmp_path):
+    parts = (sample()[:100], b"", sample()[100:])
+    packed = b"".join(lzma.compress(part) + bytes(100_000) for part in parts)
+    assert stored(tmp_path, packed) == sample()
+
+
+def xz_with_dictionary(power_of_two):
+    """Rewrite the block header; compressing with such a dictionary takes gigabytes."""
+    packed = bytearray(lzma.compress(sample()))
+    packed[16] = 2 * (power_of_two - 12)
+    packed[20:24] = zlib.crc32(packed[12:20]).to_bytes(4, "little")
+    return bytes(packed)
+
+
+def test_the_memory_of_decoders_is_limited(tmp_path):
+    assert stored(tmp_path, xz_with_dictionary(27)) == sample()
+    xz = xz_with_dictionary(28)
+    zstd_header = b"\x28\xb5\x2f\xfd\0" + bytes([(28 - 10) << 3])
+    for packed in (xz, lzma.compress(b"") + xz, zstd_header + bytes(8)):
+        code, text = refusal(tmp_path, packed)
+        assert (code, "128 MB" in text) == ("file_packed", True)
+
+
+def test_an_oversized_zip_directory_is_refused(tmp_path, monkeypatch):
+    monkeypatch.setattr(unpacking, "_MAX_ZIP_READ_BYTES", MIB)
+    packed = zip_of({f"{n:060000}": b"" for n in range(20)})
+    assert refusal(tmp_path, packed)[0] == "archive_too_large"
