@@ -122,6 +122,12 @@ def _delete(asker: Asker, request: dict[str, Any], generation: int | None) -> Op
         refuse_needed(cluster.name)
     running = active_operation(cluster.name)
     if running is not None and running.rules.rolls_back:
+        if request.get("copies_first"):  # members may already have accepted writes
+            raise ConflictError(
+                say("No snapshot can be taken while the cluster is being created."),
+                code="snapshot_during_create",
+                advice=say("Wait until it is created, or delete it without one."),
+            )
         cancelled = cancel(asker, running, removes=True)
         if cancelled.removes or cancelled.cluster is None:
             return cancelled

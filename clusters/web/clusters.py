@@ -131,7 +131,10 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     """Say exactly what will be gone, and let it be confirmed by typing the name."""
     if request.method != "POST":
         authorise(asker(request))
-        initial = {"key": uuid4(), "snapshot": request.GET.get("snapshot") != "off"}
+        running = queries.removal_of(name).running
+        is_creating = running is not None and running.kind == "create"
+        snapshot = not is_creating and request.GET.get("snapshot") != "off"
+        initial = {"key": uuid4(), "snapshot": snapshot}
         return _ask_to_confirm(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
     form.is_valid()
@@ -149,7 +152,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
         form.add_error("confirm", str(told(error)["what"]))
         return _ask_to_confirm(request, name, form, status=status_of(error))
     except (ConflictError, IdempotencyError) as error:
-        if error.code != "stale_form":
+        if error.code not in {"stale_form", "snapshot_during_create"}:
             return refused(request, error)
         fresh = DeleteForm(initial={"key": uuid4(), "snapshot": said["snapshot"]})
         return _ask_to_confirm(

@@ -101,3 +101,15 @@ def test_the_page_offers_to_go_on(finish, settings, admin_client):
     assert "Continue without a snapshot" in admin_client.get(path).text
     admin_client.post(f"{path}retry/", {"snapshot": "off"})
     assert finish(Operation.objects.get(state="queued")).state == "succeeded"
+
+
+def test_a_delete_during_a_create_does_not_skip_its_snapshot(
+    create, finish, admin_client
+):
+    creating = create("b")
+    assert (
+        not admin_client.get("/clusters/b/delete/").context["form"]["snapshot"].value()
+    )
+    with pytest.raises(ConflictError, match="being created"):
+        actions.delete_cluster(ASKER, "b", confirm="b", snapshot=True)
+    assert finish(creating).state == "succeeded"
