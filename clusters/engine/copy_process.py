@@ -30,9 +30,11 @@ def start(place_id: int, supervisor: int) -> None:
     if places.acquire(place_id, reservation) is None:
         return
     arguments = (str(place_id), reservation, str(supervisor))
+    # It keeps this working directory, because settings may hold relative paths.
+    paths = filter(None, (str(_ROOT), os.environ.get("PYTHONPATH")))
     process = subprocess.Popen(  # noqa: S603 (this module)
-        [sys.executable, "-m", __name__, *arguments],
-        cwd=_ROOT,
+        [sys.executable, "-P", "-m", __name__, *arguments],
+        env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
         stdin=subprocess.DEVNULL,
     )
     threading.Thread(target=process.wait, name="reap", daemon=True).start()

@@ -72,7 +72,9 @@ class Copier:
             self._shelf.folder.begin_anew(row.key)
             pieces = _compared(self._files.pieces(row.key), taken.sha256)
             self._shelf.folder.save(taken, self._pace.of(pieces), self._pace.check)
-            Snapshot.objects.filter(pk=row.pk).update(is_here=True, wanted_here=False)
+            Snapshot.objects.filter(pk=row.pk).update(
+                is_here=True, wanted_here=False, fetched_at=timezone.now()
+            )
 
     def take_away(self) -> None:
         """Delete the copies of deleted snapshots, unless another panel needs them."""
@@ -87,6 +89,15 @@ class Copier:
         """Upload one snapshot; False if it was deleted meanwhile."""
         self._pace.check()
         taken = self._shelf.folder.manifest(row.key)
+        if taken is None and row.key in self._shelf.folder.keys():  # noqa: SIM118
+            raise BackendError(
+                say(
+                    "The snapshot {name} on the panel's disk is damaged or unreadable.",
+                    name=row.key,
+                ),
+                code="snapshot_damaged",
+                advice=say("Check the permissions of its files, or delete it."),
+            )
         if taken is None:
             return False
         self._files.save(taken, self._pace.of(self._read(row.key)), Installation.mark())

@@ -184,7 +184,8 @@ class _Visit:
             has_arrived = copier.copy(row)
         except BackendError as error:
             self._record(error)
-            self._failed_copies += 1
+            if error.code != "snapshot_damaged":  # not the fault of the place
+                self._failed_copies += 1
             has_arrived = False
         if not has_arrived:
             self._skipped.add(row.key)

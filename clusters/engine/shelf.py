@@ -1,7 +1,8 @@
 """The snapshots of the panel: the files, and the table that follows them."""
 
 import logging
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
@@ -114,6 +115,8 @@ class Shelf:
         """Update a manifest and its row; the row lock excludes other writers."""
         rows = Snapshot.objects.filter(key=key)
         row = rows.select_for_update().first()
+        if row and (at := row.manifest.get("keys_dropped_at")):
+            changes.setdefault("keys_dropped_at", at)  # the file may lack it
         self.folder.change(key, **changes)
         if row is not None:
             known = self.folder.manifest(key) or Manifest.from_json(row.manifest)
@@ -143,7 +146,8 @@ class Shelf:
             if "pinned" in found:
                 rows.filter(key=key).update(pinned=True)
             if "pinned" in found or (found and not dropped_at):
-                self._change(key)
+                with _logging_failure(key):
+                    self._change(key)
 
     def _record_key_drops(self, clusters: Kept) -> None:
         """The protection must outlast the later snapshot that revealed the drop."""
@@ -151,7 +155,16 @@ class Shelf:
             drops = key_drops(taken)
             for one in taken:
                 if one.key in drops and not one.keys_dropped_at:
-                    self._change(one.key, keys_dropped_at=drops[one.key])
+                    self._record_key_drop(one.key, drops[one.key])
+
+    @transaction.atomic
+    def _record_key_drop(self, key: str, at: float) -> None:
+        """The row keeps the protection even if the manifest cannot be written."""
+        rows = Snapshot.objects.filter(key=key)
+        if row := rows.select_for_update().first():
+            rows.update(manifest=row.manifest | {"keys_dropped_at": at})
+            with _logging_failure(key):
+                self._change(key, keys_dropped_at=at)
 
     def index(self) -> None:
         """Let the table say what the folder has.
@@ -185,18 +198,25 @@ class Shelf:
         """Deletions come first: writing a pin needs free space."""
         pending = Snapshot.objects.filter(is_settled=False)
         for row in sorted(pending, key=lambda row: row.deleted_at is None):
-            same = pending.filter(
-                pk=row.pk, pinned=row.pinned, deleted_at__isnull=not row.deleted_at
-            )
-            is_evicted = not (row.is_here or row.pinned) and row.copies.exists()
-            if row.deleted_at is None:
-                self._change(row.key, pinned=row.pinned)
-            if row.deleted_at is None and not is_evicted:
-                same.update(is_settled=True)
-            elif row.key not in keys_in_use():  # an operation may have just begun
-                self.folder.remove(row.key)
-                same.update(is_here=False, is_settled=True)
+            with _logging_failure(row.key):
+                self._settle_one(row)
         self._miss(())
+
+    def _settle_one(self, row: Snapshot) -> None:
+        unchanged = Snapshot.objects.filter(
+            pk=row.pk,
+            is_settled=False,
+            pinned=row.pinned,
+            deleted_at__isnull=not row.deleted_at,
+        )
+        is_evicted = not (row.is_here or row.pinned) and row.copies.exists()
+        if row.deleted_at is None:
+            self._change(row.key, pinned=row.pinned)
+        if row.deleted_at is None and not is_evicted:
+            unchanged.update(is_settled=True)
+        elif row.key not in keys_in_use():  # an operation may have just begun
+            self.folder.remove(row.key)
+            unchanged.update(is_here=False, is_settled=True)
 
     def _tidy(self, idle: str = "") -> None:
         """Clean up partial files that no operation or download is writing.
@@ -212,4 +232,14 @@ class Shelf:
         coming = Snapshot.objects.filter(wanted_here=True).values_list("key", flat=True)
         for key in unfinished - set(coming):
             if key.partition("/")[0] not in busy:
-                self.folder.tidy(key)
+                with _logging_failure(key):
+                    self.folder.tidy(key)
+
+
+@contextmanager
+def _logging_failure(key: str) -> Iterator[None]:
+    """One unwritable snapshot must not stop the backups of every cluster."""
+    try:
+        yield
+    except BackendError as error:
+        log.warning("Cannot update the snapshot %s: %s", key, error.text)

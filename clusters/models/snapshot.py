@@ -1,10 +1,11 @@
 """The index of all snapshots, so that they can be listed and found."""
 
 import uuid
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import ClassVar, Self
 
 from django.db import models
+from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
@@ -13,6 +14,8 @@ from clusters.core.snapshots import Manifest, Reason
 
 # So that one place and name always has one ID, also when the database is a new one.
 _NAMES = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
+# The disk cap would otherwise evict a fetched snapshot before anybody can download it.
+_UNCAPPED_AFTER_FETCH = timedelta(hours=1)
 
 
 class Snapshot(models.Model):
@@ -38,6 +41,8 @@ class Snapshot(models.Model):
     # Its files are in the panel's folder, and not only at another place.
     is_here = models.BooleanField(default=True, editable=False)
     wanted_here = models.BooleanField(default=False, editable=False)
+    # When it was last downloaded from a destination.
+    fetched_at = models.DateTimeField(null=True, editable=False)
 
     class Meta:
         ordering: ClassVar = ["-taken_at", "-revision"]
@@ -52,6 +57,8 @@ class Snapshot(models.Model):
 
     def as_taken(self, *, in_use: bool = False) -> Taken:
         """What the rule must know of it."""
+        since = timezone.now() - _UNCAPPED_AFTER_FETCH
+        is_uncapped = self.fetched_at is not None and self.fetched_at > since
         return Taken(
             key=self.key,
             at=self.taken_at.timestamp(),
@@ -59,7 +66,7 @@ class Snapshot(models.Model):
             keys=self.manifest.get("keys", 0),
             keys_dropped_at=self.manifest.get("keys_dropped_at", 0),
             in_use=in_use,
-            size=self.size if self.is_here else 0,
+            size=self.size if self.is_here and not is_uncapped else 0,
             pinned=self.pinned,
             proven=self.proven_at is not None,
         )

@@ -1,6 +1,8 @@
 """Places that fail in part, lack features, or are shared with another panel."""
 
 import shutil
+import subprocess
+from datetime import timedelta
 
 import pytest
 from django.utils import timezone
@@ -9,7 +11,7 @@ from clusters import actions, queries
 from clusters.core.errors import BackendError, SpecError
 from clusters.core.places import PlaceAddress, PlaceRequest, Secrets
 from clusters.core.text import say
-from clusters.engine import places, wiring
+from clusters.engine import copy_process, places, wiring
 from clusters.engine.copying import Copier
 from clusters.engine.pacing import Interrupted
 from clusters.models import Place, PlaceCopy, Snapshot
@@ -87,6 +89,48 @@ def test_one_snapshot_that_fails_holds_up_no_other(nas, home, monkeypatch):
     )
     look()
     assert (queries.place_row("nas").code, nas.keys()) == ("place_full", {older.key})
+
+
+def test_a_truncated_local_snapshot_is_reported_and_not_retried_at_once(nas, home):
+    bad, good = keep(home, revision=1), keep(home, revision=2)
+    wiring.shelf().folder.data(bad.key).write_bytes(b"cut")
+    places.visit(Place.objects.get().pk, wiring.shelf(), lambda: False)
+    assert (places.due(), nas.keys()) == ((), {good.key})
+    assert bad.key in queries.place_row("nas").reason
+
+
+def test_the_cap_leaves_time_to_download_a_fetched_snapshot(
+    cluster, nas, home, settings
+):
+    known = {"cluster_uuid": str(cluster.pk), "reason": "scheduled"}
+    old, _ = (keep(home, taken_at=f"2026-01-0{n}T00:00:00Z", **known) for n in (1, 2))
+    look()
+    settings.PANEL_SNAPSHOTS_GB = 0
+    look()
+    actions.fetch_snapshot(ASKER, old.pk)
+    look()
+    path = actions.open_snapshot(ASKER, old.pk).path
+    Snapshot.objects.update(fetched_at=timezone.now() - timedelta(hours=1))
+    look()
+    assert not path.exists()
+
+
+def test_the_copy_process_finds_a_relative_home(nas, home, monkeypatch):
+    popen, started = subprocess.Popen, []
+    script = "from etcdpanel import home; print(home.from_environment().path)"
+
+    def print_home(command, **options):
+        python = command[: command.index("-m")]
+        started.append(
+            popen([*python, "-c", script], stdout=subprocess.PIPE, **options)
+        )
+        return started[0]
+
+    monkeypatch.chdir(home.parent)
+    monkeypatch.setenv("ETCDPANEL_HOME", home.name)
+    monkeypatch.setattr(subprocess, "Popen", print_home)
+    copy_process.start(Place.objects.get().pk, 0)
+    assert started[0].communicate()[0].decode().strip() == str(home)
 
 
 def test_a_place_that_refuses_deletions_still_gets_copies(nas, home, monkeypatch):

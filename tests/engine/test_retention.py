@@ -1,5 +1,6 @@
 """Retention, the disk cap and the snapshot folder never cost a needed snapshot."""
 
+import errno
 import shutil
 from datetime import timedelta
 
@@ -11,6 +12,7 @@ from clusters.core.errors import ConflictError, SpecError
 from clusters.engine import scheduled, sweep, wiring
 from clusters.models import Cluster, Installation, Operation, Snapshot, SnapshotSchedule
 from clusters.queries.finding import find_snapshot
+from clusters.snapshots import folder
 from tests.engine.conftest import ASKER
 from tests.kept import keep
 from tests.manifests import manifest
@@ -246,3 +248,22 @@ def test_pages_show_reason_expiry_and_a_failed_test(
     assert f"The last test restore failed. {done.explanation}" in page
     assert "None was tested" not in page
     assert queries.snapshot_row(row.pk).proof_failed
+
+
+def test_unwritable_manifests_stop_no_cleanup_and_lose_no_protection(
+    stored, monkeypatch
+):
+    def no_space(*_given):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    keep_only_the_newest()
+    pinned, good, _, newest = (
+        stored(3 - n, keys=k) for n, k in enumerate((3, 5, 0, 5))
+    )
+    actions.pin_snapshot(ASKER, pinned.pk, pinned=True)
+    with monkeypatch.context() as full_disk:
+        full_disk.setattr(folder, "_write_card", no_space)
+        assert after_retention() == after_retention() == {pinned, good, newest}
+    actions.pin_snapshot(ASKER, good.pk, pinned=False)  # rewrites its row
+    assert after_retention() == {pinned, good, newest}
+    assert wiring.shelf().folder.manifest(pinned.key).pinned
