@@ -40,6 +40,7 @@ class World:
         self.has_authentication = False
         self.has_destination = False
         self.cluster_id = 0
+        self.source = ""  # the ID of the snapshot that was last restored
         self.undo: Snapshot | None = None
         self.deferred: list[GuaranteeError] = []  # reported when the sequence ends
         self.ledger = Ledger()

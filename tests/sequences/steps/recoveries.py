@@ -58,14 +58,14 @@ def recover_returning(world: World, when: str) -> None:
     outcome = confirm(world, world.path("recover/"), body, on_progress=thaw)
     if world.expect(outcome, may_fail=() if frozen else ["has_quorum"]):
         world.undo = None
-        world.require_snapshot(world.ledger.verified)
+        world.source = world.require_snapshot(world.ledger.verified).row["id"]
 
 
 def recover_from_snapshot(world: World, _: str) -> None:
     """Every member loses its volume."""
-    row = newest_snapshot(world)
-    contents = world.snapshots.read(row)
     _destroy(world, list(world.members))
+    row = newest_snapshot(world)
+    contents, world.source = world.snapshots.read(row), row["id"]
     body = {"accept": ["from_snapshot", *warnings(world, row, contents)]}
     world.is_full = "exceeds_quota" in body["accept"]
     _recover(world, body)
@@ -73,10 +73,15 @@ def recover_from_snapshot(world: World, _: str) -> None:
 
 
 def newest_snapshot(world: World) -> Any:
-    """None if there is none, or the cluster's release cannot read it."""
-    rows = world.rest.get(world.path("snapshots/?limit=1"))["results"]
-    readable = (row for row in rows if line(row["etcd_version"]) <= line(world.version))
-    return next(readable, None)
+    """The latest copy of the current data, not of what a restore has discarded.
+
+    None if there is none, or the cluster's release cannot read it.
+    """
+    for row in world.rest.get(world.path("snapshots/?limit=100"))["results"]:
+        taken_of = int(row["manifest"]["cluster_id"], 16)
+        if taken_of == world.cluster_id or row["id"] == world.source:
+            return row if line(row["etcd_version"]) <= line(world.version) else None
+    return None
 
 
 def _destroy(world: World, members: list[str]) -> None:
@@ -96,4 +101,4 @@ def _recover_all_writes(world: World, accept: list[str]) -> None:
     """The model stays as it is: a survivor has every acknowledged write."""
     before = world.acknowledged()
     _recover(world, {"accept": accept})
-    world.require_snapshot(before)
+    world.source = world.require_snapshot(before).row["id"]

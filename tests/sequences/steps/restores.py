@@ -99,7 +99,7 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
     is_told = "restored data stays" in world.outcome.text
     if not (succeeded or is_told or world.outcome.code in BLOCKED):
         raise SequenceError(f"the data was replaced, but it is {world.outcome}")
-    world.down = {}
+    world.down, world.source = {}, source.row["id"]
     had_authentication = world.has_authentication
     keeps_revision = not body.get("raise_revision", True)
     replaced = switch_model(world, source.contents, may_go_down=keeps_revision)
