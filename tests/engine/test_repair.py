@@ -56,7 +56,7 @@ def test_a_member_whose_data_is_gone_is_reported_and_never_started_empty(
     lost = next(row for row in page.members if row.name == "etcd2")
     assert lost.cause == "member_lost"
     assert lost.why.startswith("Its data is missing from a-etcd2-data on world.")
-    assert lost.advice == "Replace it: a new member copies the data from the others."
+    assert lost.advice == "Replace etcd2: a new member copies the data from the others."
 
 
 def test_a_member_whose_volume_was_emptied_is_not_started_on_it(cluster, world, finish):

@@ -1,7 +1,5 @@
 """Success means that writes work, and requests are decided on the current state."""
 
-from itertools import islice
-
 import pytest
 
 from clusters.etcd.compat import etcdrpc, grpc, open_client
@@ -71,13 +69,18 @@ def test_free_space_shrinks_every_member(met, name):
 
 def test_a_database_full_of_current_keys_needs_a_larger_quota(met, name):
     driven, path = met.driven, f"/clusters/{name}/"
-    endpoint = create(met, name, line="3.5", size=1)
+    endpoint = create(met, name, line="3.5")
     keys = (f"key{number:04}" for number in range(1000))
-    assert all(accepts(endpoint, key) for key in islice(keys, 120))
-    ask(driven, "POST", f"{path}free-space/", {})  # so that few free pages are left
-    assert not all(accepts(endpoint, key) for key in keys)
+    for _ in range(10):  # the first rounds may still reclaim free pages
+        assert accepts(endpoint, next(keys))
+        assert not all(accepts(endpoint, key) for key in keys)
+        _, answer = driven.ask("POST", f"{path}free-space/", {})
+        ended = driven.ended(answer["operation"])
+        if ended["state"] != "succeeded":
+            break
 
-    assert "Nothing to reclaim" in blocked(driven, f"{path}free-space/")["explanation"]
+    assert ended["code"] == "writes_blocked", ended
+    assert "Nothing to reclaim" in ended["explanation"]
     quota = next_step(driven, name, "raise_quota")["quota"]
     ask(driven, "PATCH", path, {"options": {"quota_backend_bytes": quota}})
     assert accepts(endpoint)
