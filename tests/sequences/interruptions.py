@@ -4,6 +4,7 @@ import os
 import signal
 from typing import TYPE_CHECKING, Any
 
+from tests.sequences.backdating import REPAIRS, backdate
 from tests.up.panels import alive, until
 
 if TYPE_CHECKING:
@@ -37,6 +38,7 @@ def reboot(world: "World", operation: str = "") -> None:
     panel.end()
     until(lambda: not any(map(alive, pids)))
     world.host.kill(world.name)
+    backdate(panel, REPAIRS, hours=1)
     panel.start()
 
 

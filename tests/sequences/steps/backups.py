@@ -1,21 +1,12 @@
 """Steps that take, keep, test and move snapshots."""
 
-import sqlite3
-from contextlib import closing
 from datetime import timedelta
 
+from tests.sequences.backdating import SNAPSHOTS, backdate
 from tests.sequences.failures import GuaranteeError, SequenceError, some
 from tests.sequences.ledger import missing
 from tests.sequences.world import World
 from tests.up.panels import until
-
-# What the schedule and retention compare with the clock: table, column, condition.
-_TIMES = (
-    ("clusters_operation", "created_at", "kind IN ('snapshot', 'prove')"),
-    ("clusters_cluster", "created_at", "TRUE"),
-    ("clusters_snapshot", "taken_at", "TRUE"),
-    ("clusters_snapshot", "proven_at", "TRUE"),
-)
 
 
 def snapshot(world: World, _: str) -> None:
@@ -64,17 +55,9 @@ def add_destination(world: World, _: str) -> None:
 
 
 def age(world: World, hours: str) -> None:
-    """Make all snapshots older, and wait for the scheduled one that is then due.
-
-    The shortest schedule is hourly, so this one step edits the panel's database.
-    """
+    """Make all snapshots older, and wait for the scheduled one that is then due."""
     before, known = world.acknowledged(), world.rest.snapshots()
-    database = sqlite3.connect(world.rest.panel.home.database, timeout=60)
-    with closing(database), database:
-        for table, column, condition in _TIMES:
-            earlier = f"datetime({column}, ?) || substr({column}, 20)"
-            update = f"UPDATE {table} SET {column} = {earlier} WHERE {condition}"
-            database.execute(update, [f"-{hours} hours"])
+    backdate(world.rest.panel, SNAPSHOTS, int(hours))
     world.snapshots.backdate(timedelta(hours=int(hours)))
     row, *_ = until(
         lambda: [row for pk, row in world.rest.snapshots().items() if pk not in known],

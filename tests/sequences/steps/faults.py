@@ -1,11 +1,13 @@
 """Faults of members. A frozen or lost member stays down during the following steps."""
 
 from tests.sequences import interruptions
+from tests.sequences.backdating import REPAIRS, backdate
 from tests.sequences.world import World
 
 
 def kill(world: World, position: str) -> None:
     """The panel must restart it: the check after the step reads from every member."""
+    backdate(world.rest.panel, REPAIRS, hours=1)
     world.host.kill(world.instance(world.member(position)))
 
 

@@ -1,0 +1,25 @@
+"""Let hours pass by editing times in the panel's database, which REST cannot do."""
+
+import sqlite3
+from contextlib import closing
+
+from tests.up.panels import Panel
+
+# Table, column and condition of what the schedule and retention compare with the clock.
+SNAPSHOTS = (
+    ("clusters_operation", "created_at", "kind IN ('snapshot', 'prove')"),
+    ("clusters_cluster", "created_at", "TRUE"),
+    ("clusters_snapshot", "taken_at", "TRUE"),
+    ("clusters_snapshot", "proven_at", "TRUE"),
+)
+# After three repairs in ten minutes, the panel assumes a crash loop and stops.
+REPAIRS = (("clusters_operation", "created_at", "kind = 'repair'"),)
+
+
+def backdate(panel: Panel, times: tuple[tuple[str, str, str], ...], hours: int) -> None:
+    database = sqlite3.connect(panel.home.database, timeout=60)
+    with closing(database), database:
+        for table, column, condition in times:
+            earlier = f"datetime({column}, ?) || substr({column}, 20)"
+            update = f"UPDATE {table} SET {column} = {earlier} WHERE {condition}"
+            database.execute(update, [f"-{hours} hours"])
