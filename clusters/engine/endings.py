@@ -38,7 +38,7 @@ from clusters.engine.planning import pinned
 from clusters.engine.repairs import what_came_of
 from clusters.engine.restore_rollback import may_have_served
 from clusters.models import Cluster, Operation, StepRecord
-from clusters.models.operation import State
+from clusters.models.operation import Kind, State
 from clusters.models.step import StepState, begin_anew, course_of, is_applied
 
 ROLLBACK_DEADLINE = timedelta(minutes=15)
@@ -331,8 +331,10 @@ def _way_back(operation: Operation, to: Ended) -> WayBack:
 
 
 def _stopped(operation: Operation) -> tuple[str, ...]:
-    """Members that the operation has stopped, the last one first."""
-    ends = (StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER)
-    begun = operation.steps.filter(kind__in=ends, started_at__isnull=False)
+    """Members that the operation has stopped or recreated, the last one first."""
+    kinds = [StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER]
+    if operation.kind in {Kind.RESTORE, Kind.RECOVER}:
+        kinds.append(StepKind.CREATE_MEMBER)  # a lost member had nothing to stop
+    begun = operation.steps.filter(kind__in=kinds, started_at__isnull=False)
     names = begun.order_by("-seq").values_list("target", flat=True)
     return tuple(dict.fromkeys(names))

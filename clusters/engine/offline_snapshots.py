@@ -46,7 +46,8 @@ def save_most_advanced(
     job: Job, members: Sequence[MemberSpec], reason: Reason
 ) -> Manifest:
     """Save the data of the member with the most up-to-date log; `job.spec` names the
-    volumes. A member that lags is used only if the data of those ahead is damaged."""
+    volumes. A member is passed over only if its data is damaged, or if the others have
+    every acknowledged write too."""
     cluster = Cluster.objects.get(name=job.spec.name)
     divergent = odd_ones(cluster)
     with ThreadPoolExecutor() as threads:
@@ -56,8 +57,11 @@ def save_most_advanced(
         key=lambda source: (source.position, source.member.name not in divergent),
         reverse=True,
     )
+    majority = quorum(len(job.spec.voters))
+    if sum(source.member.name not in divergent for source in sources) >= majority:
+        sources.sort(key=lambda source: source.member.name in divergent)
     while sources:
-        has_majority = len(sources) >= quorum(len(job.spec.voters))
+        has_majority = len(sources) >= majority
         best = sources.pop(0)
         manifest = _manifest(job, cluster, best, reason)
         try:
@@ -66,7 +70,7 @@ def save_most_advanced(
             raise
         except BackendError as error:
             has_equal = any(other.position == best.position for other in sources)
-            if error.code != DATA_DAMAGED and not has_equal:
+            if error.code != DATA_DAMAGED and not has_equal and len(sources) < majority:
                 raise
     raise BackendError(
         say("No member of {name} has readable data.", name=cluster.name),

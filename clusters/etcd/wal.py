@@ -117,7 +117,8 @@ def _apply(tail: _Tail, record: bytes) -> None:
         tail.position = max(tail.position, Position(term=second, entry=first))
     elif kind == _STATE:
         tail.term, tail.vote, tail.commit = first, second, third
-        if not tail.position.term:  # the last entry is in the previous segment
+        if tail.position.entry and not tail.position.term:
+            # The last entry is in the previous segment.
             tail.position = Position(tail.term, tail.position.entry)
 
 

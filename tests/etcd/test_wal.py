@@ -47,6 +47,11 @@ def test_the_position_is_that_of_the_last_entry(records, position):
     assert wal.last_position(NAME, file) == position
 
 
+def test_a_member_that_only_voted_ranks_below_every_member_with_data():
+    file = io.BytesIO(segment(state(9, 0)))
+    assert wal.last_position(f"{0:016x}-{0:016x}.wal", file) == (0, 0)
+
+
 @pytest.mark.parametrize("zeros", [0, 8192])
 def test_all_complete_entries_are_committed_and_a_torn_one_is_dropped(zeros):
     whole = (state(2, 10), entry(2, 11), entry(2, 12))

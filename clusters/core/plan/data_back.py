@@ -38,7 +38,7 @@ def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     stopped = {member.name for member in spec.about}
     found = those_there(spec, observed)
     there = [m for m in found if m.name in stopped]
-    kept = [m for m in spec.about if _has_volume(spec, m, observed)]
+    kept = [m for m in spec.about if _has_data(spec, m, observed)]
     cause = say("the change is taken back")
     started = [member for member in kept if not member.is_stopped]
     awaited = started if len(started) >= quorum(spec.size) else []
@@ -60,8 +60,7 @@ def plan_keep_restored(spec: ClusterSpec) -> Plan:
     return in_phases(([commit_step(spec)], restart_policy_steps(spec, spec.voters)))
 
 
-def _has_volume(
-    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
-) -> bool:
+def _has_data(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -> bool:
     host = observed.hosts.get(member.host)
-    return host is not None and spec.volume(member) in host.volumes
+    volume = host.volumes.get(spec.volume(member)) if host else None
+    return volume is not None and volume.holds_data is not False

@@ -1,15 +1,20 @@
 """Read and copy the data directory of a stopped member, through the engine's API."""
 
+import errno
 import shutil
 import tarfile
 from collections.abc import Iterable, Iterator
-from pathlib import PurePosixPath
-from tempfile import TemporaryFile
+from contextlib import contextmanager
+from pathlib import Path, PurePosixPath
+from tempfile import TemporaryFile, gettempdir
 from typing import IO
 
 import docker.errors
 
 from clusters.core.container import DATA_DIR
+from clusters.core.errors import BackendError
+from clusters.core.text import quote, say
+from clusters.disk import refusals_told
 from clusters.drivers.base import WRITTEN, Stop
 from clusters.drivers.docker import archives
 from clusters.drivers.docker.client import Client
@@ -26,7 +31,7 @@ def wal_position(client: Client, container: str) -> wal.Position | None:
     except docker.errors.NotFound:
         return None
     newest = ""
-    with wal_errors(), TemporaryFile() as segment:
+    with wal_errors(), _copy_errors(gettempdir()), TemporaryFile() as segment:
         for entry, file in archives.entries(archive):
             if file and _segment_name(entry) > newest:
                 newest = _segment_name(entry)
@@ -37,8 +42,41 @@ def wal_position(client: Client, container: str) -> wal.Position | None:
 def copy_committed(client: Client, source: str, target: str, stop: Stop) -> None:
     """Copy the directory to another container, with all WAL entries committed."""
     archive, _ = client.get_archive(source, f"{DATA_DIR}/member")
-    with wal_errors(), TemporaryFile() as segment:
-        client.put_archive(target, DATA_DIR, _committed(archive, segment, stop))
+
+    def pieces() -> Iterator[bytes]:
+        # Inside the generator: urllib3 reports any OSError as a lost connection.
+        with wal_errors(), _copy_errors(gettempdir()), TemporaryFile() as segment:
+            yield from _committed(archive, segment, stop)
+
+    client.put_archive(target, DATA_DIR, pieces())
+
+
+def download(archive: Iterable[bytes], target: Path) -> None:
+    """Write the only file of an archive to the panel's disk."""
+    with _copy_errors(str(target.parent)):
+        with refusals_told(target.parent):
+            file = target.open("wb")
+        with file:
+            file.writelines(archives.content(archive))
+
+
+@contextmanager
+def _copy_errors(folder: str) -> Iterator[None]:
+    """An OSError would count as an unreachable engine, and be retried for an hour while
+    the members are stopped. The engine truncates an archive if it cannot read a file.
+    """
+    try:
+        yield
+    except tarfile.TarError as error:
+        text = say("The engine sent an incomplete copy of the member's data.")
+        advice = say("Check the disk and the log of the engine, then retry.")
+        raise BackendError(text, code="copy_failed", advice=advice) from error
+    except OSError as error:
+        if error.errno not in {errno.ENOSPC, errno.EDQUOT}:
+            raise
+        text = say("{path}: {why}.", path=folder, why=quote(str(error.strerror)))
+        advice = say("Free up space there, then retry.")
+        raise BackendError(text, code="disk_full", advice=advice) from error
 
 
 def _committed(

@@ -3,7 +3,7 @@ tried by a member that has no network."""
 
 import threading
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -14,7 +14,6 @@ from clusters.core.container import DATA_DIR
 from clusters.core.diagnosis import LINES_TO_READ
 from clusters.core.releases import known_version
 from clusters.core.revisions import FIRST_ETCDUTL
-from clusters.disk import refusals_told
 from clusters.drivers.base import (
     STOP_SECONDS,
     Progress,
@@ -110,21 +109,10 @@ class Restoration(Looking):
                     raise copy_did_not_start(_log(client, made))
                 client.end(made, STOP_SECONDS)  # flushes the database
                 pieces, _ = client.get_archive(made, f"{DATA_DIR}/{DATABASE}")
-                _download(pieces, scratch)
+                data_directory.download(pieces, scratch)
             finally:
                 _remove_all(client, names, copy)
         yield Rescued(database=scratch)
-
-
-def _download(archive: Iterable[bytes], target: Path) -> None:
-    """A full local disk is reported as such, not as a failure of the engine."""
-    with refusals_told(target.parent):
-        file = target.open("wb")
-    with file:
-        for piece in archives.content(archive):
-            with refusals_told(target.parent):
-                file.write(piece)
-                file.flush()
 
 
 def remove_work(client: Client, volume: str) -> bool:

@@ -18,8 +18,10 @@ from clusters.engine.job import Job
 from clusters.engine.offline_snapshots import NOTHING_LEFT, save_most_advanced
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.restore_state import (
+    highest_after_restore,
     refuse_with_quorum,
     saved_by,
+    snapshot_of,
     with_old_members,
 )
 from clusters.engine.steps.snapshots import Sight, TakeSnapshot
@@ -27,6 +29,10 @@ from clusters.models import Cluster, Snapshot
 
 # The key in `Job.made` for the reason why no snapshot could be taken.
 _SKIPPED = "skipped"
+# The user can fix these, so they do not justify stopping a member without a snapshot.
+_FOLDER_ERRORS = frozenset({"disk_full", "root_not_writable"})
+# How long a running member that fails to deliver its snapshot is retried.
+RETRY_SECONDS = 120.0
 
 
 class SaveRunningData(TakeSnapshot):
@@ -50,6 +56,8 @@ class SaveRunningData(TakeSnapshot):
             _skip(job, error.text)
         else:
             if isinstance(outcome, Failed):
+                if outcome.code in _FOLDER_ERRORS:
+                    return outcome
                 _skip(job, outcome.why)
         why = _skipped(job)
         return Done(message=say("skipped: {why}", why=why)) if why else None
@@ -57,9 +65,13 @@ class SaveRunningData(TakeSnapshot):
     def act(self, job: Job, seen: Sight) -> None:
         try:
             super().act(with_old_members(job), seen)
-        except Unavailable:
-            raise
+        except Unavailable as error:
+            if job.stop() or job.waited < RETRY_SECONDS:
+                raise
+            _skip(job, error.text)
         except BackendError as error:
+            if error.code in _FOLDER_ERRORS:
+                raise
             _skip(job, error.text)
 
 
@@ -90,10 +102,12 @@ class RescueData(_SaveVolumes):
     """
 
     def judge(self, job: Job, seen: Manifest | None) -> Outcome | None:
-        running = saved_by(job, StepKind.SAVE_RUNNING_DATA)
-        is_over = seen is not None or _SKIPPED in job.made
-        if running and is_over and (seen is None or running.revision > seen.revision):
-            return _saved(running)
+        other = _fallback(job)
+        has_tried = seen is not None or _SKIPPED in job.made
+        if other and has_tried and (seen is None or other.revision > seen.revision):
+            seen = other
+        if seen is not None and _lowers_revision(job, seen):
+            return _revision_too_low(seen)
         return super().judge(job, seen)
 
     def act(self, job: Job, seen: Manifest | None) -> None:
@@ -101,14 +115,14 @@ class RescueData(_SaveVolumes):
         members = [member for member in old.spec.voters if _stop(job, member)]
         if len(members) < len(old.spec.voters):
             refuse_with_quorum(old)  # among members that the panel cannot stop
-        is_source = job.spec.snapshot == OWN
-        reason = Reason.RECOVERY if is_source else Reason.BEFORE_RESTORE
+        is_required = job.spec.snapshot == OWN
+        reason = Reason.RECOVERY if is_required else Reason.BEFORE_RESTORE
         running = saved_by(job, StepKind.SAVE_RUNNING_DATA)
         try:
             saved = save_most_advanced(_tagged(old), members, reason)
         except BackendError as error:
-            has_fallback = running is not None and error.code == NOTHING_LEFT
-            if isinstance(error, Unavailable) or (is_source and not has_fallback):
+            has_fallback = error.code == NOTHING_LEFT and _fallback(job) is not None
+            if isinstance(error, Unavailable) or (is_required and not has_fallback):
                 raise
             _skip(job, error.text)
             return
@@ -131,9 +145,28 @@ class SaveEarlierData(_SaveVolumes):
         try:
             save_most_advanced(earlier, members, Reason.BEFORE_RESTORE)
         except BackendError as error:
-            if job.stop() or job.spec.snapshot == EARLIER:
+            if isinstance(error, Unavailable) or job.spec.snapshot == EARLIER:
                 raise
             _skip(job, error.text)
+
+
+def _fallback(job: Job) -> Manifest | None:
+    """The snapshot of a running member, which may be ahead of every volume. A failed
+    recovery has stopped that member, so its snapshot counts for the next one too."""
+    found = [saved_by(job, StepKind.SAVE_RUNNING_DATA)]
+    if job.spec.snapshot == OWN:
+        cluster = Cluster.objects.get(name=job.spec.name)
+        rows = Snapshot.objects.filter(
+            cluster_uuid=str(cluster.pk),
+            manifest__reason=Reason.RECOVERY.value,
+            deleted_at=None,
+        )
+        found += [
+            job.tools.shelf.folder.manifest(row.key)
+            for row in rows
+            if row.manifest["cluster_id"] == cluster.etcd_id
+        ]
+    return max(filter(None, found), key=lambda taken: taken.revision, default=None)
 
 
 def _tagged(job: Job) -> Job:
@@ -150,14 +183,45 @@ def _is_reachable(job: Job, member: MemberSpec) -> bool:
 
 
 def _majority_has_volumes(job: Job) -> bool:
-    old = with_old_members(job).spec
-    volumes = (
-        job.tools.drivers[member.host].find_volume(old.volume(member))
-        for member in old.voters
-        if member.host in job.spec.hosts
+    old = with_old_members(job)
+    voters = old.spec.voters
+    count = sum(m.host in job.spec.hosts and _has_data(old, m) for m in voters)
+    return count >= quorum(len(voters))
+
+
+def _has_data(job: Job, member: MemberSpec) -> bool:
+    """Docker shows the content of a volume only through a container."""
+    driver = job.tools.drivers[member.host]
+    volume = driver.find_volume(job.spec.volume(member))
+    if volume is None or volume.refusal:
+        return False
+    if volume.holds_data is not None:
+        return volume.holds_data
+    instance = driver.find_instance(job.spec.instance(member))
+    try:
+        return instance is not None and driver.holds_data(instance.id)
+    except BackendError:
+        return False
+
+
+def _lowers_revision(job: Job, replaced: Manifest) -> bool:
+    """The bump was chosen before the volumes of stopped members were read."""
+    if job.spec.snapshot == OWN or not job.spec.raises_revision:
+        return False
+    return replaced.revision >= highest_after_restore(job, snapshot_of(job))
+
+
+def _revision_too_low(replaced: Manifest) -> Failed:
+    return Failed(
+        code="revision_too_low",
+        why=say(
+            "{name} has reached revision {revision}, which is higher than the panel "
+            "had recorded. This restore would lower it.",
+            name=replaced.cluster,
+            revision=replaced.revision,
+        ),
+        advice=say("Retry the operation: it will continue above that revision."),
     )
-    count = sum(seen is not None and seen.holds_data is not False for seen in volumes)
-    return count >= quorum(len(old.voters))
 
 
 def _stop(job: Job, member: MemberSpec) -> bool:

@@ -42,7 +42,7 @@ class ClearAlarms(Handler):
     """No alarm is active. An alarm that still applies stays, and fails the step."""
 
     def look(self, job: Job) -> AlarmState:
-        job.heard.clear()  # reports of earlier steps may show alarms that go now
+        job.heard.clear()  # reports of earlier steps may show alarms disarmed since
         probed = probe_members(job.spec, job.tools)
         reports = {name: report for name, report in probed.items() if report.reachable}
         member = next((m for m in job.spec.voters if probed[m.name].serves), None)
@@ -121,9 +121,9 @@ def _blocker(job: Job, seen: AlarmState) -> Failed | None:
     kinds = {kind for report in seen.reports.values() for kind in report.alarms}
     if seen.denied and kinds:
         return needs_credentials(job.spec, kinds, seen.denied)
-    follows = any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
+    defragmented = any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
     alarms = seen.alarms - seen.obsolete
-    return write_blocker(job.spec, seen.reports, alarms, is_defragmented=follows)
+    return write_blocker(job.spec, seen.reports, alarms, is_defragmented=defragmented)
 
 
 def _hashes_match(job: Job, reports: Reports) -> bool:

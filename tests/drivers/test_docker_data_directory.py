@@ -1,0 +1,44 @@
+"""Failures while a container's data is copied are not mistaken for a lost engine."""
+
+import tarfile
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from clusters.core.errors import BackendError
+from clusters.drivers.docker import data_directory
+
+FULL_DISK = Path("/dev/full")
+
+
+def archive():
+    entry = tarfile.TarInfo(f"wal/{0:016x}-{0:016x}.wal")
+    entry.size = 1024
+    return entry.tobuf() + bytes(2048)
+
+
+def copy(action, content, target):
+    client = SimpleNamespace(
+        get_archive=lambda *_: ([content], {}),
+        put_archive=lambda _container, _path, pieces: list(pieces),
+    )
+    if action == "position":
+        data_directory.wal_position(client, "old")
+    elif action == "copy":
+        data_directory.copy_committed(client, "old", "new", lambda: False)
+    else:
+        data_directory.download([content], target)
+
+
+@pytest.mark.parametrize("action", ["position", "copy", "download"])
+def test_a_full_local_disk_is_named(action, monkeypatch):
+    monkeypatch.setattr(data_directory, "TemporaryFile", lambda: FULL_DISK.open("r+b"))
+    with pytest.raises(BackendError, match="No space left"):
+        copy(action, archive(), FULL_DISK)
+
+
+@pytest.mark.parametrize("action", ["position", "copy", "download"])
+def test_a_truncated_archive_is_an_error_of_the_host(action, tmp_path):
+    with pytest.raises(BackendError, match="incomplete copy"):
+        copy(action, archive()[:600], tmp_path / "db")
