@@ -36,7 +36,7 @@ from clusters.engine.no_return import is_past_return
 from clusters.engine.observe import observe
 from clusters.engine.planning import pinned
 from clusters.engine.repairs import what_came_of
-from clusters.engine.restore_rollback import may_have_served
+from clusters.engine.restore_rollback import commit_if_started, may_have_served
 from clusters.models import Cluster, Operation, StepRecord
 from clusters.models.operation import Kind, State
 from clusters.models.step import StepState, begin_anew, course_of, is_applied
@@ -216,6 +216,8 @@ def _end(row: Operation, state: State, problem: Failed | None) -> Entry:
         why, changes = Text.from_json(row.explanation), {}
 
     def close() -> None:
+        if problem is not None and problem.code in {"poison", "internal_error"}:
+            commit_if_started(row)
         cancel_open(row)
         tickets.close(row, state)
         drop_newcomers(row)

@@ -1,15 +1,19 @@
 """Decide whether a failed or cancelled restore can still be rolled back."""
 
+from django.utils import timezone
+
 from clusters.core.errors import BackendError
 from clusters.core.plan import StepKind
 from clusters.core.plan.planner import runs
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.topology import quorum
 from clusters.drivers.base import Rescuing
-from clusters.engine import wiring
+from clusters.engine import definition, wiring
 from clusters.engine.job import Tools
 from clusters.engine.observe import look_at
+from clusters.engine.steps.restore_state import commit_result
 from clusters.models import Operation
+from clusters.models.step import OPEN, StepState
 
 # etcdutl writes its entries in term 1; the first leader writes in a later one.
 _RESTORED_TERM = 1
@@ -34,6 +38,21 @@ def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
         )
     except BackendError:
         return True
+
+
+def commit_if_started(operation: Operation) -> None:
+    """For a restore that ends without a rollback, after an internal error or repeated
+    crashes: store the volumes that its members were started on. Otherwise a repair or
+    a retry would return to the old ones."""
+    steps = operation.steps.filter(rollback=False)
+    started = steps.filter(kind=StepKind.START_MEMBER, started_at__isnull=False)
+    record = operation.steps.filter(kind=StepKind.KEEP_DATA, state__in=OPEN).first()
+    if record is None or not started.exists():
+        return
+    record.result = commit_result(str(operation.pk), definition.spec_of(operation))
+    record.state, record.finished_at = StepState.SUCCEEDED, timezone.now()
+    record.save(update_fields=["result", "state", "finished_at"])
+    definition.write(operation, record)
 
 
 def _had_leader(spec: ClusterSpec, member: MemberSpec, tools: Tools) -> bool:

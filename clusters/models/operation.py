@@ -209,6 +209,8 @@ class Operation(models.Model):
             created_at__gt=self.created_at,
             state=State.SUCCEEDED,
         )
+        if self.kind not in COPYING:  # a snapshot does not finish a failed change
+            later = later.exclude(kind__in=COPYING)
         return later.first()
 
     @classmethod

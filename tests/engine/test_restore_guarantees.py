@@ -13,7 +13,7 @@ from clusters.models import Cluster, Observation, Snapshot
 from clusters.queries import Wish
 from clusters.queries.finding import find_snapshot
 from tests.engine.conftest import ASKER
-from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken
+from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken, write
 
 __all__ = ["place", "taken"]
 
@@ -186,3 +186,44 @@ def test_losing_authentication_and_exceeding_the_quota_need_consent(taken, world
     codes = [problem.code for problem in refusal.value.problems]
     assert codes == ["exceeds_quota", "disables_authentication"]
     assert restore(taken, accept=codes).state == "queued"
+
+
+def test_an_internal_error_after_the_start_keeps_the_restored_volumes(
+    taken, succeed, monkeypatch
+):
+    operation = restore(taken)
+    with monkeypatch.context() as patched:
+        patched.setattr(AwaitHealth, "look", lambda *_: 1 / 0)
+        with pytest.raises(ZeroDivisionError):
+            succeed(operation)
+    assert Cluster.objects.get().snapshot == taken.key
+    with pytest.raises(ConflictError, match="already uses restored data"):
+        actions.retry_operation(ASKER, operation.pk)
+    succeed(undo())
+    assert revision("a") == taken.revision + 3
+
+
+def test_a_snapshot_does_not_prevent_the_retry_of_a_restore(
+    taken, world, finish, succeed
+):
+    for name in MEMBERS:
+        world.die_on_start(f"a-{name}", ["panic: no"], times=1)
+    failed = restore(taken)
+    assert finish(failed).state == "failed"
+    succeed(actions.take_snapshot(ASKER, "a"))
+    succeed(actions.retry_operation(ASKER, failed.pk))
+    assert revision("a") == taken.revision
+
+
+def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
+    cluster, world, succeed
+):
+    Cluster.objects.update(hands_off=True)
+    driver = MemoryDriver(world.socket)
+    driver.stop_instance(driver.find_instance("a-etcd3").id)
+    write(world, "a", 5)
+    succeed(actions.take_snapshot(ASKER, "a"))
+    lose(world, "etcd1", "etcd2")
+    succeed(actions.recover_cluster(ASKER, "a", confirm="a"))
+    assert revision("a") == 6
+    assert Snapshot.objects.get(manifest__reason="recovery").revision == 1

@@ -10,6 +10,7 @@ from clusters.core.observed import RunState
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.plan.restoring import DAYS_KEPT, EARLIER
+from clusters.core.reached import Reached
 from clusters.core.snapshots import OWN, Manifest, Reason, in_words
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
@@ -18,14 +19,14 @@ from clusters.engine.job import Job
 from clusters.engine.offline_snapshots import NOTHING_LEFT, save_most_advanced
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.restore_state import (
-    highest_after_restore,
+    HIGHEST,
+    commit_result,
     refuse_with_quorum,
     saved_by,
-    snapshot_of,
     with_old_members,
 )
 from clusters.engine.steps.snapshots import Sight, TakeSnapshot
-from clusters.models import Cluster, Snapshot
+from clusters.models import Cluster, Observation, Snapshot
 
 # The key in `Job.made` for the reason why no snapshot could be taken.
 _SKIPPED = "skipped"
@@ -106,6 +107,8 @@ class RescueData(_SaveVolumes):
         has_tried = seen is not None or _SKIPPED in job.made
         if other and has_tried and (seen is None or other.revision > seen.revision):
             seen = other
+        if seen is not None and job.spec.snapshot == OWN:
+            seen = _snapshot_ahead_of(job, seen) or seen
         if seen is not None and _lowers_revision(job, seen):
             return _revision_too_low(seen)
         return super().judge(job, seen)
@@ -169,6 +172,27 @@ def _fallback(job: Job) -> Manifest | None:
     return max(filter(None, found), key=lambda taken: taken.revision, default=None)
 
 
+def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
+    """An earlier snapshot with writes that the lagging survivors never received.
+
+    One above the last observed revision predates a reset of the data under the same ID.
+    """
+    observed = Observation.objects.filter(cluster__name=job.spec.name).first()
+    rows = Snapshot.objects.filter(
+        cluster_uuid=saved.cluster_uuid,
+        deleted_at=None,
+        revision__gt=saved.revision,
+        revision__lte=Reached.of(observed.facts if observed else {}).revision,
+    )
+    for row in rows.order_by("-taken_at", "-revision"):
+        taken = job.tools.shelf.folder.manifest(row.key)
+        if taken is None or taken.cluster_id != saved.cluster_id:
+            continue
+        if taken.is_sound and (taken.is_proven or not taken.proof):
+            return taken
+    return None
+
+
 def _tagged(job: Job) -> Job:
     """One operation saves several snapshots, so their manifests name the step too."""
     return replace(job, operation=f"{job.operation}/{job.step.kind}")
@@ -208,7 +232,7 @@ def _lowers_revision(job: Job, replaced: Manifest) -> bool:
     """The bump was chosen before the volumes of stopped members were read."""
     if job.spec.snapshot == OWN or not job.spec.raises_revision:
         return False
-    return replaced.revision >= highest_after_restore(job, snapshot_of(job))
+    return replaced.revision >= int(commit_result(job.operation, job.spec)[HIGHEST])
 
 
 def _revision_too_low(replaced: Manifest) -> Failed:

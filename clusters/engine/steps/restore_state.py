@@ -13,6 +13,7 @@ from clusters.core.plan.restoring import EARLIER
 from clusters.core.reached import Reached
 from clusters.core.revisions import MARGIN
 from clusters.core.snapshots import OWN, Manifest
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine.belonging import without_strangers
 from clusters.engine.job import Job
@@ -27,8 +28,12 @@ TAKEN_BY = {OWN: StepKind.RESCUE_DATA, EARLIER: StepKind.SAVE_EARLIER_DATA}
 
 def result_of(job: Job, kind: StepKind) -> Mapping[str, Any]:
     """The result of a finished step of this operation; empty if there is none."""
+    return _result(job.operation, kind)
+
+
+def _result(operation: str, kind: StepKind) -> Mapping[str, Any]:
     done = StepRecord.objects.filter(
-        operation__pk=job.operation, kind=kind, state=StepState.SUCCEEDED
+        operation__pk=operation, kind=kind, state=StepState.SUCCEEDED
     )
     return done.values_list("result", flat=True).first() or {}
 
@@ -82,10 +87,20 @@ def highest_revision(old: Job, source: Manifest | None) -> int:
     )
 
 
-def highest_after_restore(job: Job, restored: Manifest | None) -> int:
-    before: int = result_of(job, StepKind.PREPARE_RESTORE).get(HIGHEST, 0)
+def commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
+    """What is stored with the restored definition; it needs the database only."""
+    key = planned.snapshot
+    if key in TAKEN_BY:
+        key = _result(operation, TAKEN_BY[key]).get("key", key)
+    restored = Snapshot.objects.filter(key=key).first()
+    before = _result(operation, StepKind.PREPARE_RESTORE).get(HIGHEST, 0)
     highest = max(before, restored.revision if restored else 0)
-    return highest + MARGIN if job.spec.raises_revision else highest
+    return {
+        "snapshot": key,
+        "replaced": _result(operation, StepKind.RESCUE_DATA).get("key", ""),
+        HIGHEST: highest + MARGIN if planned.raises_revision else highest,
+        "cluster": str(Cluster.objects.get(name=planned.name).pk),
+    }
 
 
 def _reports(job: Job) -> Mapping[str, MemberReport]:

@@ -22,7 +22,7 @@ from clusters.engine.steps.base import VOLUME, Handler, foreign
 from clusters.engine.steps.restore_state import (
     HIGHEST,
     TAKEN_BY,
-    highest_after_restore,
+    commit_result,
     highest_revision,
     refuse_with_quorum,
     result_of,
@@ -155,13 +155,7 @@ class KeepData(Handler):
     """The definition follows the members, which serve other data by now."""
 
     def judge(self, job: Job, seen: None) -> Outcome | None:
-        taken = snapshot_of(job)
-        result = {
-            "snapshot": taken.key if taken else job.spec.snapshot,
-            "replaced": result_of(job, StepKind.RESCUE_DATA).get("key", ""),
-            HIGHEST: highest_after_restore(job, taken),
-            "cluster": job.tools.shelf.cluster_uuid(job.spec.name),
-        }
+        result = commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
 
 
