@@ -18,11 +18,11 @@ from tests.web.markup import parse
 # Names, protocols, formats and units. What is code stands in <code> or <pre>.
 KEPT = {
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
-    *("static", "peer", "Peer", "PEM", "CA", "NTP"),
+    *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes"),
     *("root", "demo", "world", "pretended", "engine"),
     *("REST", "API", "OpenAPI", "JSON", "RFC", "HTTP", "Bearer", "JavaScript"),
     *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC"),
-    *("MiB", "GiB", "GB", "MB", "KB", "ms", "bytes"),
+    *("KiB", "MiB", "GiB", "TiB", "GB", "MB", "KB", "ms", "bytes"),
 }
 SHOWN = ("title", "aria-label", "placeholder", "alt", "data-label", "data-word")
 CODE = {"code", "pre", "script", "style", "title"}

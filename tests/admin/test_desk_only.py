@@ -27,6 +27,7 @@ ASKED = (
     "accept_engine",
     "add_external_store",
     "add_place",
+    "adopt_members",
     "adopt_snapshot_folder",
     "cancel_operation",
     "change_cluster",

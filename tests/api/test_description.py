@@ -110,6 +110,8 @@ def test_the_body_of_a_create_has_every_field_of_a_request():
         "serves",
         "volume",
         "snapshot",
+        "preferred_ports",
+        "raise_revision",
     }
 
 

@@ -97,7 +97,7 @@ def test_flags_that_are_not_on_the_list_are_refused(name):
 
 
 def test_a_number_out_of_bounds_is_told_its_bounds():
-    sentence = f"Use a whole number from {16 * 1024**2} to {1024 * GIB} bytes"
+    sentence = "Use a size from 16 MiB to 1 TiB"
     assert said({"quota_backend_bytes": 1}).startswith(sentence)
     assert "limits set by the panel" in said({"quota_backend_bytes": 1})
 

@@ -79,6 +79,12 @@ def recovered(lost):
     StepRecord.objects.create(
         operation=operation, seq=0, kind="rescue_data", target="a", result=saved
     )
+    StepRecord.objects.create(
+        operation=operation, seq=1, kind="keep_data", target="a", state="succeeded"
+    )
+    replaced = [{"volume": f"a-{name}-data", "since": ""} for name in names]
+    operation.plan = {"spec": lost.to_spec().as_json() | {"old_data": replaced}}
+    operation.save(update_fields=["plan"])
     builders.end(operation, explanation=say("It serves again.").as_json())
     since = timezone.now().isoformat()
     old = [
