@@ -18,6 +18,7 @@ from clusters.queries.restoring import (
     in_place_problems,
     restore_problems,
 )
+from clusters.queries.snapshots import SnapshotRow, snapshot_row
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,6 +37,7 @@ class EarlierView:
 
     since: datetime
     kept_until: datetime
+    snapshot: SnapshotRow | None = None
 
 
 def earlier_of(cluster: Cluster) -> Earlier | None:
@@ -59,7 +61,8 @@ def earlier_data(name: str) -> EarlierView | None:
     if earlier is None:
         return None
     until = earlier.since + timedelta(days=DAYS_KEPT)
-    return EarlierView(since=earlier.since, kept_until=until)
+    snapshot = snapshot_row(earlier.snapshot.pk) if earlier.snapshot else None
+    return EarlierView(since=earlier.since, kept_until=until, snapshot=snapshot)
 
 
 def unsaved_earlier(cluster: Cluster) -> dict[str, Any]:

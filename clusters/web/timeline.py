@@ -29,7 +29,6 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.SAVE_EARLIER_DATA: gettext_lazy("Checks"),
     StepKind.COPY_FIRST: gettext_lazy("Checks"),
     StepKind.CREATE_VOLUME: gettext_lazy("Network and storage"),
-    StepKind.RESTORE_DATA: gettext_lazy("Network and storage"),
     StepKind.PREPARE_TICKET: gettext_lazy("Discovery"),
     StepKind.ATTACH_STORE: gettext_lazy("Discovery"),
     StepKind.CREATE_DNS: gettext_lazy("Discovery"),
@@ -54,6 +53,7 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.REMOVE_STRANGER: gettext_lazy("Members"),
     StepKind.LEAVE_CLUSTER: gettext_lazy("Members"),
     StepKind.JOIN_CLUSTER: gettext_lazy("Members"),
+    StepKind.RESTORE_DATA: gettext_lazy("Members"),
     StepKind.CREATE_MEMBER: gettext_lazy("Members"),
     StepKind.START_MEMBER: gettext_lazy("Members"),
     StepKind.AWAIT_REGISTRATION: gettext_lazy("Quorum"),
@@ -177,7 +177,7 @@ def _sameness(step: PlannedStep) -> tuple[str, str]:
 def _phases(steps: Iterable[StepLine]) -> tuple[Phase, ...]:
     """Where members change one after the other, each is a phase of its own."""
     ordered = sorted(steps, key=lambda step: (_order(step.kind), step.seq))
-    if any(step.member for step in ordered):
+    if any(step.member or step.kind == StepKind.RESCUE_DATA for step in ordered):
         ordered.sort(key=lambda step: step.seq)
     grouped = _by_title(ordered, lambda step: step.member or _title(step.kind))
     return tuple(_phase(title, tuple(group)) for title, group in grouped.items())
