@@ -29,6 +29,12 @@ def one_world():
     shutil.rmtree(folder)
 
 
+@pytest.fixture(autouse=True)
+def _own_home(settings, tmp_path):
+    """No test finds the snapshots of another."""
+    settings.PANEL_HOME = tmp_path
+
+
 @pytest.fixture
 def world(one_world, settings, monkeypatch):
     one_world.begin_anew()

@@ -134,6 +134,8 @@ NOTHING_LEFT = {
 # Until all members are written down as they are, a retry makes each anew once more; and
 # it begins with a copy of its own.
 MADE_ANEW = {
+    # A retry of Free space defragments every member again.
+    *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
     StepKind.RESTORE_DATA,
     StepKind.KEEP_OPTIONS,

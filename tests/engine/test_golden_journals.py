@@ -33,6 +33,8 @@ from clusters.models import (
 
 FOLDER = Path(__file__).parent.parent / "data/journals"
 KEPT = (Cluster, Member, PortLease, Operation, StepRecord, Event, DiscoveryToken)
+# Recorded rows must not overwrite those of the discovery store.
+PK_OFFSET = 1_000_000
 ASKED = {
     "static": {},
     "discovery_v2": {"version": "3.5.36", "extra_members": 1},
@@ -95,6 +97,9 @@ def resumed(journal):
     for row in serializers.deserialize("json", text, ignorenonexistent=True):
         if isinstance(row.object, Member | PortLease):
             row.object.host = Host.objects.get()
+            row.object.pk += PK_OFFSET
+        if isinstance(row.object, PortLease):
+            row.object.member_id += PK_OFFSET
         if isinstance(row.object, DiscoveryToken):
             row.object.store = None
         row.object.pk = (
