@@ -109,6 +109,7 @@ LOOKS_ONLY = {
     StepKind.FORGET_CLUSTER,
 }
 COPIES = {
+    StepKind.VERIFY_WRITES,
     StepKind.PREPARE_RESTORE,
     StepKind.SAVE_EARLIER_DATA,
     StepKind.SAVE_RUNNING_DATA,
@@ -171,7 +172,7 @@ def reason_against(kind, border, mode):
     if border not in AT_THE_CALL:
         return "no answer is awaited there"
     if border == "before_call" and kind in COPIES:
-        return "a copy that is cut off was not done, and is done again"
+        return "a copy or check that is cut off was not done, and is done again"
     return ""
 
 
@@ -479,6 +480,14 @@ class Runs:
     def _check_succeeded(self, operation, calls):
         name = operation.cluster_name
         done = effects(calls, name)
+        if self.kind == StepKind.DEFRAGMENT:
+            # etcd does not record a defragmentation, so an interrupted one is repeated.
+            repeated = done - self.expected
+            assert [call[0] for call in repeated.elements()] in (
+                [],
+                ["member_defragment"],
+            )
+            done -= repeated
         assert done == self.expected, (done - self.expected, self.expected - done)
         assert (operation.state, operation.owner) == ("succeeded", "")
         assert self.things_of(name) == self.things
