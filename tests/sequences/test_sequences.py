@@ -26,7 +26,7 @@ RUNS = {
         host="packaged",
         sequence="snapshot delete-keys snapshot restore:1 undo recover:running delete",
     ),
-    "seed 1": Run(host="processes", steps=8, seed=1),
+    "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),
 }
 
