@@ -67,6 +67,9 @@ def recover_from_snapshot(world: World, _: str) -> None:
     row = newest_snapshot(world)
     contents, world.source = world.snapshots.read(row), row["id"]
     body = {"accept": ["from_snapshot", *warnings(world, row, contents)]}
+    if world.rest.get(world.path("login/"))["user"] and not contents.has_authentication:
+        # With no member to ask, a stored login counts as authentication being on.
+        body["accept"] = sorted({*body["accept"], "disables_authentication"})
     world.is_full = "exceeds_quota" in body["accept"]
     _recover(world, body)
     switch_model(world, contents, may_go_down="raise_revision" in body)
