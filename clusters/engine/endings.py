@@ -181,7 +181,9 @@ def _decide(
 
 
 def _standing(row: Operation) -> Standing:
-    is_cancelled = row.cancel_requested_at is not None
+    is_cancelled = (
+        row.cancel_requested_at is not None and not row.has_started_restored_members
+    )
     return Standing(
         rules=row.rules,
         touched=row.touched,

@@ -24,9 +24,7 @@ def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
 
     A rollback would then discard acknowledged writes and lower the revision.
     """
-    steps = operation.steps.filter(rollback=False)
-    started = steps.filter(kind=StepKind.START_MEMBER, started_at__isnull=False)
-    if not steps.filter(kind=StepKind.KEEP_DATA).exists() or not started.exists():
+    if not operation.has_started_restored_members:
         return False
     tools = wiring.tools_for(planned)
     try:
@@ -44,10 +42,8 @@ def commit_if_started(operation: Operation) -> None:
     """For a restore that ends without a rollback, after an internal error or repeated
     crashes: store the volumes that its members were started on. Otherwise a repair or
     a retry would return to the old ones."""
-    steps = operation.steps.filter(rollback=False)
-    started = steps.filter(kind=StepKind.START_MEMBER, started_at__isnull=False)
     record = operation.steps.filter(kind=StepKind.KEEP_DATA, state__in=OPEN).first()
-    if record is None or not started.exists():
+    if record is None or not operation.has_started_restored_members:
         return
     record.result = commit_result(str(operation.pk), definition.spec_of(operation))
     record.state, record.finished_at = StepState.SUCCEEDED, timezone.now()

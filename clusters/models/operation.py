@@ -13,7 +13,7 @@ from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.operations import OPERATIONS, OperationRules
-from clusters.core.plan import PLAN_VERSION
+from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 
 
@@ -200,7 +200,17 @@ class Operation(models.Model):
     @property
     def can_cancel(self) -> bool:
         """Whether a request to cancel would still be heeded."""
+        if self.has_started_restored_members:
+            return False
         return self.rules.can_cancel_once_begun or not self.touched
+
+    @property
+    def has_started_restored_members(self) -> bool:
+        """From then on, clients may write to the restored data."""
+        if self.kind not in {Kind.RESTORE, Kind.RECOVER}:
+            return False
+        starts = self.steps.filter(kind=StepKind.START_MEMBER, rollback=False)
+        return starts.filter(started_at__isnull=False).exists()
 
     def overtaken_by(self) -> "Operation | None":
         """A later operation of the same name that succeeded, if there is one."""

@@ -1,6 +1,5 @@
 """What real drivers owe clusters with a login of their own: trials and rescues."""
 
-import hashlib
 from dataclasses import replace
 
 import pytest
@@ -10,6 +9,7 @@ from clusters.core.login import Login
 from clusters.drivers.base import Rescuing
 from clusters.drivers.restoring import ALONE
 from clusters.etcd.compat import etcdrpc, open_client
+from clusters.snapshots.reading import read_contents
 from tests.drivers.conftest import PLACES
 from tests.drivers.place import on_a_kind_of_host
 from tests.drivers.test_contract_restoring import never, restoring
@@ -65,7 +65,9 @@ def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tm
         assert words in str(refusal.value)
 
 
-def test_a_member_that_is_left_is_read_with_the_login(site, member, locked):
+def test_a_member_that_is_left_is_read_without_credentials(
+    site, member, locked, tmp_path
+):
     site.driver.stop_instance(site.id_of(member))
     asked = Rescuing(
         volume=site.spec.volume(member),
@@ -73,8 +75,6 @@ def test_a_member_that_is_left_is_read_with_the_login(site, member, locked):
         version=site.spec.version,
         image=site.place.image,
     )
-    with site.driver.logged_in(ROOT).rescued(asked, never) as rescued:
-        assert rescued.told.authentication
-        assert rescued.told.keys == 1
-        content = b"".join(rescued.pieces)
-    assert hashlib.sha256(content[:-32]).digest() == content[-32:]
+    with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
+        contents = read_contents(rescued.database)
+    assert (contents.authentication, contents.keys) == (True, 1)

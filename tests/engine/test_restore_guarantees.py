@@ -227,3 +227,16 @@ def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
     succeed(actions.recover_cluster(ASKER, "a", confirm="a"))
     assert revision("a") == 6
     assert Snapshot.objects.get(manifest__reason="recovery").revision == 1
+
+
+def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monkeypatch):
+    operation, look = restore(taken), AwaitHealth.look
+
+    def cancel(handler, job):
+        actions.cancel_operation(ASKER, operation.pk)
+        return look(handler, job)
+
+    monkeypatch.setattr(AwaitHealth, "look", cancel)
+    succeed(operation)
+    assert operation.events.filter(code="too_late_to_cancel").exists()
+    assert revision("a") == taken.revision
