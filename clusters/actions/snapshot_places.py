@@ -1,8 +1,11 @@
 """Say where copies of snapshots are kept, and have one brought back."""
 
+import os
 import uuid
 from dataclasses import asdict, replace
+from pathlib import Path
 
+from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
 from django.db import IntegrityError, transaction
 
 from clusters.actions.asking import Asker, Right, authorise
@@ -10,6 +13,7 @@ from clusters.actions.ringing import ring_snapshots
 from clusters.core.bucket_addresses import parse_address
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.places import PlaceRequest, key_problems, place_problems
+from clusters.core.snapshots import FOLDER
 from clusters.core.text import say
 from clusters.models import Place, Snapshot
 from clusters.models.sealed import SealBrokenError
@@ -23,6 +27,7 @@ def add_place(asker: Asker, request: PlaceRequest) -> Place:
     request = replace(request, where=parse_address(request.where))
     if wrong := (*place_problems(request), *name_taken(request.name)):
         raise SpecError(wrong)
+    _refuse_snapshot_folder(request)
     place = Place(
         name=request.name,
         where=asdict(request.where),
@@ -36,6 +41,16 @@ def add_place(asker: Asker, request: PlaceRequest) -> Place:
         raise SpecError(name_taken(request.name)) from error
     transaction.on_commit(ring_snapshots)
     return place
+
+
+def _refuse_snapshot_folder(request: PlaceRequest) -> None:
+    """The originals would count as their own copies, and the disk cap deletes those."""
+    if request.where.is_bucket:
+        return
+    own = os.path.realpath(Path(settings.PANEL_HOME) / FOLDER)
+    if Path(os.path.realpath(request.where.address)).is_relative_to(own):
+        text = say("This is the panel's own snapshot folder. Choose another folder.")
+        raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
 
 
 def change_key(asker: Asker, name: str, access_key: str, secret_key: str) -> Place:

@@ -38,3 +38,12 @@ def test_a_mistake_names_its_field(manage, db):
     done = manage("add_place", "offsite", "s3://backups")
     assert (done.code, done.out) == (2, "")
     assert done.err.startswith("access_key: An S3 server needs an access key ID")
+
+
+@pytest.mark.parametrize("folder", ["snapshots", "snapshots/inner", "link"])
+def test_the_snapshot_folder_is_no_destination(manage, db, settings, tmp_path, folder):
+    settings.PANEL_HOME = tmp_path
+    (tmp_path / "link").symlink_to(tmp_path / "snapshots")
+    done = manage("add_place", "inner", str(tmp_path / folder))
+    assert (done.code, Place.objects.count()) == (2, 0)
+    assert "own snapshot folder" in done.err

@@ -132,6 +132,6 @@ def test_one_is_restored_in_place_once_that_is_confirmed(visitor, kept):
 
 
 def test_without_a_restore_there_is_nothing_to_undo(visitor, kept):
-    assert "no earlier data" in visitor.get("/clusters/a/undo-restore/").text
+    assert "no restore to undo" in visitor.get("/clusters/a/undo-restore/").text
     refused = visitor.post("/clusters/a/undo-restore/", confirm="a")
     assert "a was not restored." in refused.text
