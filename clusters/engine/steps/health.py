@@ -1,6 +1,6 @@
 """Wait until a cluster has formed, according to every member."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -80,7 +80,7 @@ class AwaitMember(Handler):
     """One member that came back answers a linearizable read again."""
 
     def look(self, job: Job) -> Gathering:
-        report = _probe(job.spec, job.tools, job.member)
+        report = _probe(job.spec, job.tools, job.member, PROBE_TIMEOUT)
         # While a stranger has its port, it is the member itself that has ended.
         is_there = report.reachable and not report.serves
         is_there = is_there or serves_here(job.spec, job.member, report)
@@ -118,17 +118,34 @@ def _other_release(job: Job, found: str) -> Failed:
     )
 
 
-def probe_members(spec: ClusterSpec, tools: Tools) -> dict[str, MemberReport]:
+def probe_members(
+    spec: ClusterSpec, tools: Tools, seconds: float = PROBE_TIMEOUT
+) -> dict[str, MemberReport]:
     """Ask every voter at once, each with a short deadline."""
     with ThreadPoolExecutor(max_workers=max(len(spec.peers), 1)) as threads:
-        answers = threads.map(lambda m: _probe(spec, tools, m), spec.peers)
+        answers = threads.map(lambda m: _probe(spec, tools, m, seconds), spec.peers)
         return dict(zip((m.name for m in spec.peers), answers, strict=True))
 
 
-def _probe(spec: ClusterSpec, tools: Tools, member: MemberSpec) -> MemberReport:
+def probe_patiently(
+    job: Job, is_usable: Callable[[MemberReport], bool]
+) -> dict[str, MemberReport]:
+    """For a step that fails without a usable member: ask again, with more time.
+
+    An election or a busy disk outlasts the short deadline.
+    """
+    reports = probe_members(job.spec, job.tools)
+    if any(map(is_usable, reports.values())):
+        return reports
+    return probe_members(job.spec, job.tools, 5 * PROBE_TIMEOUT)
+
+
+def _probe(
+    spec: ClusterSpec, tools: Tools, member: MemberSpec, seconds: float
+) -> MemberReport:
     driver = tools.drivers[member.host]
     endpoint = endpoint_of(spec, driver, member)
-    said = driver.probe(endpoint, PROBE_TIMEOUT)
+    said = driver.probe(endpoint, seconds)
     if not said.wants_login or said.cluster_id:
         return said
     # The member still tells its peers its ID and its member list.

@@ -20,7 +20,7 @@ from clusters.engine.belonging import without_strangers
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.comparing import compared, hashes
-from clusters.engine.steps.health import endpoint_of, probe_members
+from clusters.engine.steps.health import endpoint_of, probe_patiently
 from clusters.engine.steps.logins import UNANSWERED, shut_out
 from clusters.etcd.snapshots import Hashed, Snapshots
 from clusters.models import Cluster, Operation
@@ -56,7 +56,8 @@ class TakeSnapshot(Handler):
         shelf = job.tools.shelf
         if taken := shelf.taken_by(job.operation, job.spec.name):
             return Sight(taken=taken)
-        reports = without_strangers(job.spec, probe_members(job.spec, job.tools))
+        reports = probe_patiently(job, lambda report: report.reachable)
+        reports = without_strangers(job.spec, reports)
         return Sight(
             taken=None,
             reports=reports,

@@ -9,7 +9,7 @@ from clusters.core.sizes import in_unit, unit
 from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import endpoint_of, probe_members
+from clusters.engine.steps.health import endpoint_of, probe_patiently
 from clusters.etcd.maintenance import Maintenance
 
 # Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
@@ -32,7 +32,7 @@ class Compact(Handler):
     """All revisions before the current one are dropped."""
 
     def look(self, job: Job) -> Asked | None:
-        reports = probe_members(job.spec, job.tools)
+        reports = probe_patiently(job, lambda report: report.serves)
         serving = [m for m in job.spec.voters if reports[m.name].serves]
         if not serving:
             return None
