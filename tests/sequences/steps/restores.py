@@ -116,6 +116,6 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
 
 def _restore_as_new(world: World, source: Snapshot) -> str:
     name = next(world.names)
-    body = {"name": name, "accept": world.host.warnings}
+    body = {"name": name, "accept": ["size_even", *world.host.warnings]}
     world.rest.run("POST", f"{source.path}restore/", body).require_success()
     return name
