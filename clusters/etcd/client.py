@@ -67,7 +67,10 @@ def _ask(client: Any, endpoint: str, ends: float) -> MemberReport:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.StatusRequest()
-    status = client.maintenancestub.Status(request, timeout=_left(ends))
+    seconds = _left(ends)
+    status = client.maintenancestub.Status(request, timeout=seconds)
+    if _has_logged_in(client):  # hashing the password must not use up the read's time
+        ends = time.monotonic() + seconds
     refusal, revision = _read(client, status, ends)
     is_shut_out, words = _is_shut_out(client, refusal), refusal
     if is_shut_out:
