@@ -121,7 +121,7 @@ def undo_restore(
     return once(asker, Kind.RESTORE, request, ask)
 
 
-def recover_cluster(
+def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywords)
     asker: Asker,
     name: str,
     *,
@@ -129,11 +129,13 @@ def recover_cluster(
     accept: Sequence[str] = (),
     hosts: Sequence[str] = (),
     raise_revision: bool = True,
+    shown: str = "",
 ) -> Operation:
     """Make a cluster whole again of what its surviving members have, though most are
     gone for good; `confirm` is its name.
 
     Members whose host is away go to the `hosts` in turn, or where the panel chooses.
+    `shown` is the `fingerprint` of the recovery that the user saw and confirmed.
     """
     authorise(asker)
     cluster = find_cluster(name)
@@ -151,6 +153,14 @@ def recover_cluster(
         found = recovery(cluster.name, hosts)
         if wrong := unaccepted(found.problems, accept):
             raise SpecError(wrong)
+        if shown not in {"", found.fingerprint}:
+            raise ConflictError(
+                say("The data that is left of {name} has changed.", name=name),
+                code="source_changed",
+                advice=say(
+                    "Check what the recovery would use now, then confirm again."
+                ),
+            )
         # The clock of a new host is no reason to stay without a cluster.
         accepted = [*request["accept"], "clock_differs"]
         chosen = {**_restore_choices(cluster), **found.request, "accept": accepted}

@@ -430,7 +430,7 @@ OPERATIONS: dict[str, OperationRules] = {
         right=Right.CHANGE,
         title=lambda name: say("Recover {name}", name=name),
         watch=say("Watch the recovery"),
-        success=say("The cluster serves what the surviving members had."),
+        success=say("The cluster is recovered and accepts writes."),
         has_data=True,
         way_back=_DATA_BACK,
     ),

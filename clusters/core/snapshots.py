@@ -20,6 +20,11 @@ KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
 FOLDER = "snapshots"
 # In a definition, in place of a key: the one that the same operation takes.
 OWN = "own"
+FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
+USE_A_COPY = say(
+    "If a destination has a copy, move the .db file out of the snapshot folder and "
+    "retry: the panel then downloads the copy. Otherwise restore another snapshot."
+)
 _MAX_TIME = 2**36
 _MAX_SEQUENCE = 999_999
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)

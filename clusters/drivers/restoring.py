@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from clusters.core.diagnosis import explain
 from clusters.core.diagnosis.log_lines import read_line
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.snapshots import FILE_DAMAGED, USE_A_COPY
 from clusters.core.text import Text, quote, say
 from clusters.etcd.logins import REFUSED
 from clusters.etcd.wal import DamagedLogError
@@ -35,6 +36,8 @@ def not_restored(lines: Iterable[str]) -> BackendError:
     written = [line.strip() for line in lines if line.strip()]
     named = _ERROR.findall("\n".join(written))
     why = (named or written or ["-"])[-1]
+    if "expected sha256" in why:
+        return BackendError(FILE_DAMAGED, code="restore_failed", advice=USE_A_COPY)
     return BackendError(
         say("etcdutl did not restore the snapshot: {why}", why=quote(why, 300)),
         code="restore_failed",

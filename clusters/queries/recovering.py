@@ -67,6 +67,12 @@ class RecoveryView:
     request: Mapping[str, Any] = field(default_factory=dict)
 
     @property
+    def fingerprint(self) -> str:
+        """Changes when the recovery would start from other data."""
+        survivors = ",".join(member.name for member in self.left)
+        return self.snapshot.id if self.snapshot else survivors
+
+    @property
     def has_quorum(self) -> bool:
         return sum(member.serves for member in self.members) >= self.needed
 

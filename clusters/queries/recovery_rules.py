@@ -8,8 +8,11 @@ from clusters.core.relocating import Relocation
 from clusters.core.relocation_rules import relocation_problems
 from clusters.core.snapshots import Manifest
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Snapshot
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.operation import Kind
 from clusters.queries.restoring import in_place_problems
+
+_DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -26,14 +29,25 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
     """The latest copy of the data that the cluster last served.
 
     After a restore that is the restored snapshot, or one taken since. Those in between
-    hold data that the user has discarded.
+    hold data that the user has discarded. One whose test restore failed comes last.
     """
     rows = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    rows = rows.order_by("-taken_at", "-revision")
-    since = (row for row in rows if row.manifest["cluster_id"] == cluster.etcd_id)
-    return (
-        next(since, None) or rows.filter(key=cluster.snapshot).first() or rows.first()
+    ranked = sorted(
+        rows.order_by("-taken_at", "-revision"),
+        key=lambda row: (
+            row.manifest["cluster_id"] != cluster.etcd_id,
+            row.key != cluster.snapshot,
+        ),
     )
+    damaged = Operation.objects.filter(cluster=cluster, code__in=_DAMAGED_SNAPSHOT)
+    tests = damaged.filter(kind=Kind.PROVE).order_by("created_at")
+    failed = {test.request["snapshot"]: test.created_at for test in tests}
+    usable = (
+        row
+        for row in ranked
+        if row.key not in failed or (row.proven_at and row.proven_at > failed[row.key])
+    )
+    return next(usable, ranked[0] if ranked else None)
 
 
 def recovery_problems(

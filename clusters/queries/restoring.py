@@ -21,6 +21,11 @@ def cluster_of(row: Snapshot) -> Cluster:
     found = Cluster.objects.filter(pk=row.cluster_uuid).first() if is_there else None
     if found is None:
         text = say("The cluster {name} no longer exists.", name=row.cluster_name)
+        if Cluster.objects.filter(name=row.cluster_name).exists():
+            text = say(
+                "This snapshot is of an earlier cluster named {name}.",
+                name=row.cluster_name,
+            )
         if row.manifest.get("uploaded"):
             text = say(
                 "This snapshot was uploaded, and is of no cluster of this panel."

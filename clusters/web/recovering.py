@@ -38,6 +38,7 @@ def _asked(request: HttpRequest, name: str) -> HttpResponse:
             confirm=written.get("confirm", "").strip(),
             accept=accept,
             hosts=hosts,
+            shown=written.get("shown", ""),
             raise_revision=raises_revision(request),
         )
     except (SpecError, ConflictError) as error:

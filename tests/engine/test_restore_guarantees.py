@@ -66,6 +66,11 @@ def test_only_the_successor_of_a_deleted_cluster_gets_a_bump(
     succeed(delete())
     succeed(actions.restore_as_new(ASKER, taken.pk, "a"))
     assert bumps == [0] * 3 + [MARGIN + 3] * 3 + [2 * MARGIN + 3] * 3
+    succeed(delete())
+    succeed(actions.restore_as_new(ASKER, taken.pk, "b"))
+    succeed(delete("b"))
+    succeed(actions.restore_as_new(ASKER, taken.pk, "a"))
+    assert bumps[9:] == [3 * MARGIN + 3] * 3 + [4 * MARGIN + 3] * 3
 
 
 def test_a_cluster_name_does_not_select_the_safety_snapshot(taken, succeed):
@@ -240,3 +245,20 @@ def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monke
     succeed(operation)
     assert operation.events.filter(code="too_late_to_cancel").exists()
     assert revision("a") == taken.revision
+
+
+def test_a_recovery_skips_a_damaged_snapshot_and_asks_again(
+    taken, world, finish, succeed, place
+):
+    succeed(actions.take_snapshot(ASKER, "a"))
+    newer = Snapshot.objects.exclude(pk=taken.pk).get()
+    lose(world, *MEMBERS)
+    shown = queries.recovery("a").fingerprint
+    assert shown == str(newer.pk)
+    (place / f"{newer.key}.db").write_bytes(bytes(newer.size))
+    assert finish(actions.prove_snapshot(ASKER, newer.pk)).state == "failed"
+    assert queries.recovery("a").snapshot.id == str(taken.pk)
+    with pytest.raises(ConflictError, match="has changed"):
+        actions.recover_cluster(
+            ASKER, "a", confirm="a", accept=["from_snapshot"], shown=shown
+        )

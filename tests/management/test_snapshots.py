@@ -1,5 +1,7 @@
 """Snapshots on the command line: what `list_snapshots` prints can be named."""
 
+from pathlib import Path
+
 import pytest
 
 from clusters.models import Snapshot
@@ -99,3 +101,12 @@ def test_a_folder_is_adopted(manage, home):
     done = manage("adopt_snapshot_folder", "--json")
     assert done.json() == {"folder": str(home / "snapshots")}
     assert (home / "snapshots/FOLDER_ID").exists()
+
+
+def test_a_damaged_file_is_not_saved(manage, home, tmp_path):
+    file = Path(home) / f"snapshots/{keep(home).key}.db"
+    file.write_bytes(file.read_bytes().replace(b"all", b"any"))
+    done = manage("save_snapshot", "a", str(tmp_path / "a.db"))
+    assert done.code != 0
+    assert "checksum does not match" in done.err
+    assert not (tmp_path / "a.db").exists()

@@ -18,7 +18,8 @@ from clusters.core.text import say
 from clusters.engine.belonging import without_strangers
 from clusters.engine.job import Job
 from clusters.engine.steps.health import probe_members
-from clusters.models import Cluster, Observation, Snapshot, StepRecord
+from clusters.models import Cluster, Observation, Operation, Snapshot, StepRecord
+from clusters.models.operation import Kind
 from clusters.models.step import StepState
 
 HIGHEST = "highest_revision"
@@ -67,24 +68,43 @@ def refuse_with_quorum(old: Job) -> None:
 
 
 def highest_revision(old: Job, source: Manifest | None) -> int:
-    """The highest revision that the cluster, or that of `source`, has served.
+    """The highest revision that the cluster or a predecessor has served.
 
     Any one source can be missing: members may be gone, snapshots deleted, and the last
     restore not yet observed.
     """
     cluster = Cluster.objects.get(name=old.spec.name)
     observed = Observation.objects.filter(cluster=cluster).first()
-    uuids = [str(cluster.pk), *([source.cluster_uuid] if source else [])]
-    snapshots = Snapshot.objects.filter(cluster_uuid__in=uuids)
-    restores = StepRecord.objects.filter(
-        kind=StepKind.KEEP_DATA, result__cluster__in=uuids
+    names = _related_names(cluster, source)
+    snapshots = Snapshot.objects.filter(
+        cluster_name__in=names, manifest__uploaded=False
+    )
+    restores = StepRecord.objects.filter(operation__cluster_name__in=names)
+    commits = restores.filter(kind=StepKind.KEEP_DATA)
+    creates = restores.filter(
+        kind=StepKind.PREPARE_RESTORE, operation__kind=Kind.CREATE
     )
     return max(
         Reached.of(observed.facts if observed else {}).revision,
         snapshots.aggregate(highest=Max("revision"))["highest"] or 0,
         *(report.revision for report in _reports(old).values()),
-        *(int(step.result.get(HIGHEST, 0)) for step in restores),
+        *(int(step.result.get(HIGHEST, 0)) for step in commits),
+        *(int(s.result[HIGHEST]) + MARGIN for s in creates if HIGHEST in s.result),
     )
+
+
+def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
+    """Clusters that may have had the same clients: those of the same name, the one
+    that `source` is of, and its earlier successors."""
+    if source is None:
+        return {cluster.name}
+    creates = Operation.objects.filter(kind=Kind.CREATE, request__raise_revision=True)
+    successors = (
+        create.cluster_name
+        for create in creates
+        if create.request["snapshot"].startswith(f"{source.cluster_uuid}/")
+    )
+    return {cluster.name, source.cluster, *successors}
 
 
 def commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
@@ -99,7 +119,6 @@ def commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
         "snapshot": key,
         "replaced": _result(operation, StepKind.RESCUE_DATA).get("key", ""),
         HIGHEST: highest + MARGIN if planned.raises_revision else highest,
-        "cluster": str(Cluster.objects.get(name=planned.name).pk),
     }
 
 

@@ -1,5 +1,6 @@
 """Copy the file of a snapshot from the command line."""
 
+import hashlib
 from argparse import Namespace
 from pathlib import Path
 
@@ -9,6 +10,8 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Asker
+from clusters.core.errors import ConflictError
+from clusters.core.snapshots import FILE_DAMAGED, USE_A_COPY
 from clusters.management.asking import Exit, PanelCommand
 from clusters.management.files import copy_file
 from clusters.management.places import waited_for
@@ -39,6 +42,12 @@ class Command(PanelCommand):
             waited_for(lambda: queries.snapshot_row(snapshot_id).is_here, _LONGEST)
         found = actions.open_snapshot(asker, snapshot_id)
         wanted = given.file / found.name if given.file.is_dir() else given.file
+        with found.path.open("rb") as file:
+            checksum = hashlib.file_digest(file, "sha256").hexdigest()
+        if queries.snapshot_row(snapshot_id).sha256 not in {"", checksum}:
+            raise ConflictError(
+                FILE_DAMAGED, code="snapshot_damaged", advice=USE_A_COPY
+            )
         copy_file(found.path, wanted)
         if given.json:
             self.print_json({"file": str(wanted), "size": found.size})
