@@ -6,6 +6,8 @@ from clusters import actions
 from clusters.core.observed import MemberReport
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine.steps.health import PROBE_TIMEOUT
+from clusters.engine.steps.membership import LeaveCluster
+from clusters.models import Cluster
 from clusters.queries import Wish
 from tests.engine.conftest import ASKER
 
@@ -28,3 +30,29 @@ def test_slow_members_are_asked_again(kind, finish, monkeypatch, settings, tmp_p
 
     monkeypatch.setattr(MemoryDriver, "probe", slow)
     assert finish(operation).state == "succeeded"
+
+
+@pytest.mark.usefixtures("cluster")
+def test_one_slow_member_does_not_stop_a_removal(finish, monkeypatch):
+    wish, probe = Wish(kind="remove", member="etcd3"), MemoryDriver.probe
+    operation = actions.change_members(
+        ASKER, "a", wish, accept=["size_even"], confirm="etcd3"
+    )
+    spec = Cluster.objects.get().to_spec()
+    missed = []
+
+    def slow(driver, endpoint, timeout):
+        is_slow = endpoint == spec.endpoint(spec.member("etcd2"))
+        if not is_slow or timeout > PROBE_TIMEOUT:
+            return probe(driver, endpoint, timeout)
+        missed.append(endpoint)
+        return MemberReport(endpoint=endpoint, reachable=False, error="too late")
+
+    def look(handler, job, original=LeaveCluster.look):
+        with monkeypatch.context() as during_this_step:
+            during_this_step.setattr(MemoryDriver, "probe", slow)
+            return original(handler, job)
+
+    monkeypatch.setattr(LeaveCluster, "look", look)
+    assert finish(operation).state == "succeeded"
+    assert missed

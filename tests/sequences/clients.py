@@ -9,7 +9,7 @@ from clusters.etcd.compat import etcdrpc, grpc
 from tests.sequences.etcd import WRITES, Connection, span
 from tests.sequences.ledger import Keys, Ledger, Write
 
-PAUSE = 0.05
+PAUSE = 0.1
 # After this long without an answer, a client goes on to the next member.
 SECONDS = 3.0
 

@@ -94,7 +94,7 @@ class Rest(Driven):
                 on_progress(seen)
             return bool(seen["finished_at"])
 
-        until(is_over, OPERATION_SECONDS, lambda: f"it hangs: {seen}", rarest=0.3)
+        until(is_over, OPERATION_SECONDS, lambda: f"it hangs: {seen}", rarest=0.5)
         can_skip = seen.get("can_skip_snapshot", False)
         text = f"{seen['explanation']} {seen['advice']}"
         outcome = Outcome(seen["state"], seen["code"], text, can_skip)

@@ -32,6 +32,8 @@ from clusters.engine.steps.members import exited
 from clusters.etcd.open_doors import ask_peer_port
 
 PROBE_TIMEOUT = 1.0
+# For a second probe, before a missing answer fails an operation.
+PATIENT_TIMEOUT = 5.0
 PEER_SECONDS = 0.5
 _ETCD_ERRORS = range(1, 126)
 _DOWN = (RunState.EXITED, RunState.RESTARTING)
@@ -137,7 +139,7 @@ def probe_patiently(
     reports = probe_members(job.spec, job.tools)
     if any(map(is_usable, reports.values())):
         return reports
-    return probe_members(job.spec, job.tools, 5 * PROBE_TIMEOUT)
+    return probe_members(job.spec, job.tools, PATIENT_TIMEOUT)
 
 
 def _probe(

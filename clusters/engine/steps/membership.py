@@ -11,7 +11,12 @@ from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import endpoint_of, probe_members
+from clusters.engine.steps.health import (
+    PATIENT_TIMEOUT,
+    PROBE_TIMEOUT,
+    endpoint_of,
+    probe_members,
+)
 from clusters.engine.steps.members import exited, missing
 from clusters.etcd.membership import Membership
 
@@ -46,6 +51,8 @@ class LeaveCluster(Handler):
 
     def look(self, job: Job) -> Listed:
         listed = ask_voter(job)
+        if isinstance(self.judge(job, listed), Failed):
+            listed = ask_voter(job, PATIENT_TIMEOUT)
         return replace(listed, alarmed=listed.calls.alarmed())
 
     def judge(self, job: Job, seen: Listed) -> Outcome | None:
@@ -170,10 +177,10 @@ def _ended(job: Job, seen: InstanceSeen | None) -> Failed | None:
     return missing(job, seen)
 
 
-def ask_voter(job: Job) -> Listed:
+def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
     """The member list by a voter that has just served a read: the leader, if it is
     there."""
-    reports = probe_members(job.spec, job.tools)
+    reports = probe_members(job.spec, job.tools, seconds)
     serving = {name: said for name, said in reports.items() if said.serves}
     if not serving:
         raise Unavailable(
