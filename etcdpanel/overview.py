@@ -14,7 +14,7 @@ from etcdpanel.home import from_environment
 from etcdpanel.installation import ROOT
 
 CLUSTERS = ROOT / "clusters"
-COLUMN = 20
+COLUMN = 23
 
 
 def _(words: str) -> str:
@@ -37,9 +37,9 @@ SUBJECTS = {
     "create-token": _("Users"),
     "role": _("Users"),
     "token": _("Discovery stores"),
-    "store": _("Discovery stores"),
     "snapshot": _("Snapshots"),
     "restore": _("Snapshots"),
+    "store": _("Discovery stores"),
     "-place": _("Snapshots"),
     "member-back": _("Hosts and operations"),
     "operation": _("Hosts and operations"),

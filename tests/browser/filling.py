@@ -4,7 +4,8 @@
 def open_settings(page):
     """One click shows all that is not asked at first; it may be open already."""
     settings = page.locator("#settings")
-    if settings.get_attribute("open") is None:
+    # A plan that arrives just before the click opens it, and the click closes it again.
+    while settings.get_attribute("open") is None:
         settings.locator("> summary").click()
 
 

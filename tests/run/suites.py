@@ -37,6 +37,7 @@ LOSSES = tuple(
     for name in (
         *("login", "lost_machines", "lost_name_server", "lost_stores", "places"),
         *("recovering", "replace", "restore_kills", "restoring", "uploading"),
+        *("panel_backup", "restore_safety"),
     )
 )
 LIVES = tuple(file for file in _of("tests/scenarios") if file not in LOSSES)
