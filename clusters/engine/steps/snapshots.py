@@ -56,8 +56,8 @@ class TakeSnapshot(Handler):
         shelf = job.tools.shelf
         if taken := shelf.taken_by(job.operation, job.spec.name):
             return Sight(taken=taken)
-        reports = probe_patiently(job, lambda report: report.reachable)
-        reports = without_strangers(job.spec, reports)
+        answers = probe_patiently(job, lambda report: report.reachable)
+        reports = without_strangers(job.spec, answers)
         return Sight(
             taken=None,
             reports=reports,
