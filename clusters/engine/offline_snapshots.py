@@ -102,7 +102,8 @@ def _source(job: Job, member: MemberSpec) -> _Source | None:
 def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
     shelf, driver = job.tools.shelf, job.tools.drivers[source.member.host]
     # The snapshot folder deletes partial files that a killed worker leaves behind.
-    scratch = shelf.folder.data(manifest.key).with_suffix(".download.part")
+    # The key still has revision 0, so it is not that of the finished snapshot.
+    scratch = shelf.folder.data(manifest.key).with_suffix(".db.part")
     with refusals_told(scratch.parent):
         scratch.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     try:

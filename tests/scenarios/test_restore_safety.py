@@ -178,7 +178,11 @@ def test_an_old_etcdutl_is_reported_before_anything_stops_or_replaced(tmp_path):
             tmp_path, "3.5.1", ETCDPANEL_ETCD_RELEASES=mirror.url
         ) as driven,
     ):
-        driven.succeeded(driven.create("old", "local", size=1, **ports(1)))
+        driven.succeeded(
+            driven.create(
+                "old", "local", size=1, accept=["release_corrupting"], **ports(1)
+            )
+        )
         (only,) = endpoints(driven, "old")
         empty = snapshot(driven, "old")
         put(only, "key-1")

@@ -135,4 +135,5 @@ def test_a_stop_right_after_a_failure_is_refused(met, name):
         status, answer = driven.ask("POST", f"/clusters/{name}/members/etcd2/stop/", {})
     finally:
         member.resume()
-    assert answer.get("code") == "breaks_quorum", (status, answer)
+    # If etcd3 was the leader, the others are still electing a new one.
+    assert answer.get("code") in {"breaks_quorum", "no_quorum"}, (status, answer)
