@@ -138,3 +138,25 @@ def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_p
     volumes = site.driver.find_volumes(INSTALLATION)
     mine = [seen for seen in volumes if seen.belongs_to(INSTALLATION, spec.name)]
     assert {seen.name for seen in mine} == {spec.volume(m) for m in spec.members}
+
+
+def test_a_recreated_member_removes_what_an_interrupted_copy_left(
+    site, member, copied, tmp_path, monkeypatch
+):
+    site.driver.remove_instance(site.id_of(member))
+    spec, volume = site.spec, site.spec.volume(member)
+    asked = Rescuing(
+        volume=volume, labels=site.labels, version=spec.version, image=site.place.image
+    )
+    with monkeypatch.context() as killed:
+        killed.setattr("clusters.drivers.docker.restoring._remove_all", lambda *_: None)
+        killed.setattr("clusters.drivers.process.restoring.clear", nothing)
+        with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
+            assert rescued.database.exists()
+    bootstrap = start_flags(spec, member, formed=True)
+    flags = member_flags(spec, member, site.driver.data_dir(volume), bootstrap)
+    site.driver.create_instance(site.launch(member, flags=flags))
+    assert site.driver.find_volume(f"{volume}-rescue") is None
+    assert site.driver.find_instance(f"{volume}-rescue-from") is None
+    if site.place.kind == HostKind.PROCESS:
+        assert not any(site.place.folder.glob("trial*"))

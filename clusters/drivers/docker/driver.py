@@ -85,6 +85,8 @@ class DockerDriver(Networks, Services, Restoration):
         if self.find_volume(launch.volume) is None:
             raise _no_volume(launch.volume)
         with self._engine.asking() as client:
+            if "--initial-cluster-state=existing" in launch.flags:
+                remove_work(client, launch.volume)  # left by an interrupted restore
             try:
                 client.create_container_from_config(  # type: ignore[no-untyped-call]
                     body, launch.name

@@ -100,8 +100,8 @@ class Restoration(Looking):
         with self._engine.asking() as client:
             _remove_all(client, names, copy)
             try:
-                client.create_volume(copy, labels=dict(asked.labels))
                 old = _create(client, recipe.holder(asked, asked.volume), names[0])
+                client.create_volume(copy, labels=dict(asked.labels))
                 made = _create(client, recipe.survivor(asked, copy), names[2])
                 data_directory.copy_committed(client, old, made, stop)
                 client.start(made)
@@ -118,7 +118,7 @@ class Restoration(Looking):
 def remove_work(client: Client, volume: str) -> bool:
     """Remove containers that only worked on a volume; False when there are none."""
     rescue = f"{volume}-rescue"
-    names = (f"{volume}-restore", *_rescuers(rescue))
+    names = (*_rescuers(rescue), f"{volume}-restore")
     listed = client.containers(all=True, filters={"volume": volume})
     there = {name.lstrip("/") for seen in listed for name in seen["Names"]}
     if there.isdisjoint(names):
@@ -133,9 +133,12 @@ def _rescuers(copy: str) -> tuple[str, ...]:
 
 
 def _remove_all(client: Client, containers: Sequence[str], volume: str) -> None:
-    for name in containers:
+    """The first container goes last: `remove_work` finds the rest by it."""
+    first, *others, last = containers
+    for name in others:
         _remove(client, name)
-    _remove(client, containers[0], volume)
+    _remove(client, last, volume)
+    _remove(client, first)
 
 
 def _create(client: Client, body: dict[str, Any], name: str) -> str:

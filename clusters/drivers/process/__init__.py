@@ -262,7 +262,7 @@ class ProcessDriver(Uncontained, Asking):
 
     def _trial_folder(self, labels: Mapping[str, str]) -> Path:
         """One for each cluster, which runs one operation at a time."""
-        return self._root / f"trial-{labels[f'{LABEL}.cluster']}"
+        return self._root / f"trial-{labels.get(f'{LABEL}.cluster', '')}"
 
     def remove_volume(self, name: str) -> None:
         users = [n for n, c in self._instances.cards() if c.get("volume") == name]
@@ -291,6 +291,8 @@ class ProcessDriver(Uncontained, Asking):
             "volume": launch.volume,
         }
         with refusals_told(self._root):
+            # Left by a restore that was killed and is now rolled back.
+            restoring.clear(self._trial_folder(launch.labels))
             self._instances.create(launch.name, card)
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:

@@ -126,7 +126,7 @@ def alone(
     `folder` is for one at a time. One that a killed worker has left is ended and
     removed first.
     """
-    _clear(folder)
+    clear(folder)
     data = folder / "data"
     data.mkdir(mode=0o700, parents=True)
     try:
@@ -143,12 +143,13 @@ def alone(
         control.start(folder, argv, environment)
         yield client
     finally:
-        _clear(folder)
+        clear(folder)
 
 
-def _clear(folder: Path) -> None:
+def clear(folder: Path) -> None:
+    """Stop the temporary member of this folder and delete its data."""
     if folder.exists():
-        with control.ended(folder):
+        with suppress(FileNotFoundError), control.ended(folder):
             shutil.rmtree(folder, ignore_errors=True)
 
 
