@@ -6,23 +6,31 @@ from django.db import connection, transaction
 
 
 class Arranged:
-    """The rows and the world of each beginning, by its name."""
+    """The rows, the snapshot files and the world of each beginning, by its name."""
 
     def __init__(self, world):
         self._world = world
         self._rows = {}
+        self._files = {}
 
-    def begin(self, name, make):
+    def begin(self, name, make, snapshots):
         """Do what `make` does, or put back what it has done before under that name:
         instead of all that there is."""
         if name in self._rows:
             self._rows[name].put_back()
             self._world.put_back(name)
+            for path, content in self._files[name].items():
+                (snapshots / path).parent.mkdir(parents=True, exist_ok=True)
+                (snapshots / path).write_bytes(content)
         else:
             make()
             kind = InSqlite if connection.vendor == "sqlite" else InPostgres
             self._rows[name] = kind()
             self._world.keep(name)
+            files = (file for file in snapshots.rglob("*") if file.is_file())
+            self._files[name] = {
+                f.relative_to(snapshots): f.read_bytes() for f in files
+            }
 
 
 class InSqlite:

@@ -120,11 +120,11 @@ def all_arranged(one_world):
 
 
 @pytest.fixture
-def arrange(all_arranged, host):
+def arrange(all_arranged, host, settings):
     """Begin with what `make` makes, instead of all that there is."""
 
     def ask(name, make):
-        all_arranged.begin(name, make)
+        all_arranged.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
         host.pk = Host.objects.get().pk
         host.refresh_from_db()
         watch.observe_host(host)
