@@ -1,0 +1,15 @@
+"""Messages that only earlier versions stored, listed to keep their translations."""
+
+from clusters.core.text import say
+
+RETIRED = (
+    say(
+        "Otherwise save a snapshot of a serving member ({command}) and restore it as "
+        "a new cluster."
+    ),
+    say("Restore that data with its labels. {then}"),
+    say(
+        "Start {names} first. If that is impossible, save a snapshot ({command}) and "
+        "restore it as a new cluster."
+    ),
+)
