@@ -282,6 +282,8 @@ def act_on_all(request: HttpRequest, name: str, kind: str) -> HttpResponse:
 @page
 def configure(request: HttpRequest, name: str) -> HttpResponse:
     """Other etcd options, or other containers."""
+    if not _is_preview(request):
+        authorise(asker(request))
     now, container = queries.cluster_options(name), queries.container_settings(name)
     form = OptionsForm(_sent(request), now, container)
     wish = Wish(
@@ -307,6 +309,10 @@ def change_release(request: HttpRequest, name: str, kind: str) -> HttpResponse:
         no_snapshot=sent.get("no_snapshot") == "on",
     )
     return _change(request, name, wish)
+
+
+def _is_preview(request: HttpRequest) -> bool:
+    return request.method != "POST" or request.POST.get("intent") == "plan"
 
 
 def _sent(request: HttpRequest) -> QueryDict:
@@ -348,7 +354,7 @@ def _answer(
     ask: Callable[[], Operation],
 ) -> HttpResponse:
     show = partial(_show, request, asked)
-    if request.method != "POST" or request.POST.get("intent") == "plan":
+    if _is_preview(request):
         return show(look())
     authorise(asker(request))
     if asked.options and not asked.options.is_valid():
