@@ -15,11 +15,12 @@ def main(commit: str) -> None:
     django.setup()
     # Only now: they ask for settings as they are loaded.
     from clusters.api.schema import openapi
-    from tests.promises import exports, flags, stored
+    from tests.promises import classes, exports, flags, stored
 
     stored.promise(f"openapi-{commit}.json", openapi())
     stored.promise(f"command-line-{commit}.json", flags.command_line())
     stored.promise(f"exports-{commit}.json", exports.exports())
+    stored.promise(f"classes-{commit}.json", classes.classes())
 
 
 if __name__ == "__main__":

@@ -2,13 +2,40 @@
 
 import pytest
 
+from etcdpanel.celery import app
+from tests.promises.classes import attributes, resolve
 from tests.promises.exports import exports, missed, parameters
 from tests.promises.stored import promised, recordings
+
+# A broker may still hold messages with these names after an upgrade.
+TASK_NAMES = {
+    f"clusters.tasks.{name}"
+    for name in (
+        *("run_operation", "run_check", "sweep", "settle_token", "settle_login"),
+        *("watch_hosts", "watch_clusters", "watch_cluster", "watch_store"),
+        *("watch_snapshots", "visit_place"),
+    )
+}
 
 
 @pytest.mark.parametrize("recording", recordings("exports"))
 def test_no_name_and_no_parameter_is_missed_today(recording):
     assert missed(promised(recording), exports()) == []
+
+
+@pytest.mark.parametrize("recording", recordings("classes"))
+def test_argument_and_result_classes_keep_their_import_path_and_attributes(recording):
+    broken = [
+        f"{path}.{change}"
+        for path, recorded in promised(recording).items()
+        for change in missed(recorded, attributes(resolve(path)))
+    ]
+    assert broken == []
+
+
+def test_celery_tasks_keep_their_names():
+    app.loader.import_default_modules()
+    assert app.tasks.keys() >= TASK_NAMES
 
 
 OLD = {"f": parameters(lambda a, b=1, *, c=2: None)}

@@ -1,0 +1,1 @@
+"""Keep the import paths and keyword arguments of earlier releases working."""
