@@ -110,7 +110,7 @@ def options_from(pairs: Sequence[str]) -> dict[str, str | int | bool]:
         if not equals:
             text = say("Write KEY=VALUE instead of {words}.", words=pair[:60])
             raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
-        name = option_name(key.strip())
+        name = option_name(key.strip().lstrip("-").replace("-", "_"))
         options[name] = option_value(name, value.strip())
     return options
 

@@ -148,7 +148,7 @@ def test_an_option_without_a_value_is_refused(create, option):
 
 def test_an_unknown_option_names_those_there_are(create):
     done = create("--option", "data-dir=/tmp")
-    assert done.err.startswith("options.data-dir: data-dir is not a supported option")
+    assert done.err.startswith("options.data_dir: data_dir is not a supported option")
     assert "heartbeat_interval" in done.err
 
 
