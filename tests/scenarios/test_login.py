@@ -16,7 +16,7 @@ SECOND = Login(user="root", password="second")
 
 def called(endpoint, login, call):
     host, _, port = endpoint.rpartition(":")
-    client = open_member(host, int(port), 20.0, login)
+    client = open_member(host, int(port), 6.0, login)
     try:
         return call(client)
     finally:

@@ -127,13 +127,15 @@ def test_a_stop_right_after_a_failure_is_refused(met, name):
     driven = met.driven
     create(met, name)
     driven.started(name)
-    (member,) = [
-        p for p in etcds_of(driven.panel, name) if "--name=etcd3" in p.cmdline()
+    members = driven.members(name)
+    frozen, other = (m["name"] for m in members if not m["is_leader"])
+    (process,) = [
+        p for p in etcds_of(driven.panel, name) if f"--name={frozen}" in p.cmdline()
     ]
-    member.suspend()
+    process.suspend()
     try:
-        status, answer = driven.ask("POST", f"/clusters/{name}/members/etcd2/stop/", {})
+        path = f"/clusters/{name}/members/{other}/stop/"
+        status, answer = driven.ask("POST", path, {})
     finally:
-        member.resume()
-    # If etcd3 was the leader, the others are still electing a new one.
-    assert answer.get("code") in {"breaks_quorum", "no_quorum"}, (status, answer)
+        process.resume()
+    assert answer.get("code") == "breaks_quorum", (status, answer)
