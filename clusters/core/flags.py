@@ -7,6 +7,7 @@ variable is only warned about, and the member would start alone.
 import re
 from collections.abc import Iterable
 
+from clusters.core.etcd.access import Endpoint
 from clusters.core.meeting import StoreProtocol
 from clusters.core.options import OPTIONS
 from clusters.core.releases import Version
@@ -85,9 +86,9 @@ def _address_flags(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
         listen, client, peer = spec.bind_address, member.client_port, member.peer_port
     return (
         f"--name={member.name}",
-        f"--listen-client-urls=http://{listen}:{client}",
+        f"--listen-client-urls={Endpoint(host=listen, port=client).url}",
         f"--advertise-client-urls={spec.client_url(member)}",
-        f"--listen-peer-urls=http://{listen}:{peer}",
+        f"--listen-peer-urls={Endpoint(host=listen, port=peer).url}",
         f"--initial-advertise-peer-urls={spec.peer_url(member)}",
     )
 

@@ -38,4 +38,5 @@ def sharing(apps: Collection[str]) -> dict[str, Any]:
 
 def needs_host_network(spec: ClusterSpec) -> bool:
     """Whether processes listen where a container finds only itself."""
-    return not spec.in_containers and ip_address(spec.dial_address).is_loopback
+    addresses = (ip_address(spec.dial_address(member)) for member in spec.members)
+    return not spec.in_containers and any(a.is_loopback for a in addresses)

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from clusters.core.act import MOST_REPAIRS, Act, Offer, Situation, VoterSeen
 from clusters.core.diagnosis import FOR_GOOD
+from clusters.core.etcd.access import Endpoint
 from clusters.core.health import MemberStatus
 from clusters.core.lost import UNREADABLE, Cure, cure_for, is_lost
 from clusters.core.text import Text, say, say_count
@@ -191,7 +192,8 @@ def _wake(now: Situation, voter: VoterSeen) -> Act:
     name = shlex.quote(now.spec.instance(voter.spec))
     line = f"docker unpause {name} || docker kill --signal=CONT {name}"
     if not now.spec.in_containers:
-        url = f"listen-peer-urls=http://{now.spec.bind_address}:{voter.spec.peer_port}"
+        listen = Endpoint(host=now.spec.bind_address, port=voter.spec.peer_port)
+        url = f"listen-peer-urls={listen.url}"
         line = f"pkill -CONT -f {url}"
     return Act(
         offer=Offer.TYPE,

@@ -5,6 +5,7 @@ from dataclasses import asdict, dataclass, field
 from enum import StrEnum
 from typing import Any, Self
 
+from clusters.core.etcd.access import Endpoint
 from clusters.core.identity import cluster_id, member_id
 from clusters.core.labels import spec_hash
 from clusters.core.meeting import NO_TICKET, DnsKind, Ticket
@@ -226,33 +227,41 @@ class ClusterSpec:
         """The name by which the other members reach it."""
         if self.bootstrap == BootstrapMode.DNS_SRV:
             return f"{member.name}.{self.ticket.domain}"
-        return member.name if self.in_containers else self.dial_address
+        return member.name if self.in_containers else self.dial_address(member)
 
     def peer_url(self, member: MemberSpec) -> str:
         """Where the other members reach it."""
         port = PEER_PORT if self.in_containers else member.peer_port
-        return f"http://{self.host_name(member)}:{port}"
+        return Endpoint(host=self.host_name(member), port=port).url
 
     def client_url(self, member: MemberSpec) -> str:
         """What the member advertises to clients."""
         port = CLIENT_PORT if self.in_containers else member.client_port
-        return f"http://{self.host_name(member)}:{port}"
+        return Endpoint(host=self.host_name(member), port=port).url
+
+    def published_client(self, member: MemberSpec) -> Endpoint:
+        """Return the member's client port as published on its host."""
+        return Endpoint(host=self.dial_address(member), port=member.client_port)
+
+    def published_peer(self, member: MemberSpec) -> Endpoint:
+        """Return the member's peer port as published on its host."""
+        return Endpoint(host=self.dial_address(member), port=member.peer_port)
 
     def endpoint(self, member: MemberSpec) -> str:
         """HOST:PORT at which this machine reaches the member's client port."""
-        return f"{self.dial_address}:{member.client_port}"
+        return self.published_client(member).address
 
     def peer_endpoint(self, member: MemberSpec) -> str:
         """The same for its peer port."""
-        return f"{self.dial_address}:{member.peer_port}"
+        return self.published_peer(member).address
 
     @property
     def asked_first(self) -> MemberSpec:
         """Whom all the others ask before they bootstrap: etcd sorts the peer URLs."""
         return min(self.voters, key=self.peer_url)
 
-    @property
-    def dial_address(self) -> str:
+    def dial_address(self, member: MemberSpec) -> str:  # noqa: ARG002 (members share one bind address)
+        """Return the IP address at which the member's ports are published."""
         return LOOPBACK if self.bind_address == ANY_ADDRESS else self.bind_address
 
     @property

@@ -6,7 +6,6 @@ explicit certificates.
 
 import socket
 import ssl
-from dataclasses import dataclass
 from pathlib import Path
 
 # Where systems keep their roots when OpenSSL itself does not say so.
@@ -16,16 +15,6 @@ _BUNDLES = (
     "/etc/ssl/ca-bundle.pem",
     "/etc/ssl/cert.pem",
 )
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Trust:
-    """Certificates as texts; `name` is the one to be found in the server's."""
-
-    roots: str
-    cert: str = ""
-    key: str = ""
-    name: str = ""
 
 
 def system_roots() -> str:

@@ -26,7 +26,7 @@ import etcd3  # noqa: E402
 import etcd3.locks  # noqa: E402
 import tenacity  # noqa: E402
 
-from clusters.etcd.certificates import Trust  # noqa: E402
+from clusters.core.etcd.access import Trust  # noqa: E402
 
 __all__ = ["etcd3", "etcdrpc", "grpc", "open_client"]
 

@@ -9,8 +9,9 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from clusters.core.addresses import Address
+from clusters.core.etcd.access import Trust
 from clusters.core.meeting import StoreAccess
-from clusters.etcd.certificates import Trust, system_roots, whoever_answers
+from clusters.etcd.certificates import system_roots, whoever_answers
 
 Found = TypeVar("Found")
 Ask = Callable[[Any], Found]

@@ -107,7 +107,7 @@ class Store(models.Model):
         return StoreOffer(
             name=self.name,
             protocol=self.protocol,
-            panel_url=f"http://{spec.endpoint(member)}",
+            panel_url=spec.published_client(member).url,
             host=member.host,
             host_kind=HostKind(spec.host_kind),
             network=spec.network_name if spec.in_containers else "",

@@ -157,7 +157,7 @@ def _managed(store: Store, facts: dict[str, Any]) -> dict[str, Any]:
     member = spec.members[0]
     row = cluster_row(store.name)
     in_containers = spec.in_containers
-    outside = f"http://{spec.endpoint(member)}"
+    outside = spec.published_client(member).url
     return {
         "version": spec.version,
         "volume": spec.volume(member),

@@ -200,7 +200,7 @@ def _of_member(spec: ClusterSpec, member: MemberSpec) -> ZoneMember:
     if spec.in_containers:
         address, client, peer = member.address, CLIENT_PORT, PEER_PORT
     else:
-        address = spec.dial_address
+        address = spec.dial_address(member)
         client, peer = member.client_port, member.peer_port
     return ZoneMember(
         name=member.name,

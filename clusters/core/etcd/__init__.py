@@ -1,0 +1,1 @@
+"""Facts about etcd that need no I/O."""

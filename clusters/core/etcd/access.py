@@ -1,0 +1,57 @@
+"""Endpoints and credentials for connecting to etcd members."""
+
+from dataclasses import dataclass, field
+from typing import Literal
+
+from clusters.core.login import Login
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Endpoint:
+    """The client port or peer port of a member."""
+
+    scheme: Literal["http", "https"] = "http"
+    host: str
+    port: int
+
+    @property
+    def address(self) -> str:
+        """Return HOST:PORT."""
+        return f"{self.host}:{self.port}"
+
+    @property
+    def url(self) -> str:
+        return f"{self.scheme}://{self.address}"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Trust:
+    """TLS settings as PEM texts: the trusted CAs and an optional client certificate.
+
+    `name` is the name expected in the server's certificate, if not the dialed host.
+    """
+
+    roots: str
+    cert: str = ""
+    key: str = field(default="", repr=False)
+    name: str = ""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Credentials:
+    """An etcd user and TLS settings; without `trust`, https uses the system's CAs."""
+
+    login: Login | None = None
+    trust: Trust | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemberAccess:
+    """The endpoints of one member as the panel dials them, and its credentials.
+
+    `peer` is None if the panel cannot reach the member's peer port.
+    """
+
+    client: Endpoint
+    peer: Endpoint | None = None
+    credentials: Credentials = Credentials()
