@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol, Self
+from typing import Protocol
 
 from clusters.core.instance_config import InstanceConfig
 from clusters.core.login import Login
@@ -17,13 +17,9 @@ from clusters.core.observed import (
     HostFacts,
     ImageSeen,
     InstanceSeen,
-    MemberReport,
     ObjectSeen,
     VolumeSeen,
 )
-from clusters.etcd.maintenance import Maintenance
-from clusters.etcd.membership import Membership
-from clusters.etcd.snapshots import Snapshots
 from clusters.etcd.wal import Position
 
 Progress = Callable[[Mapping[str, int | str]], None]
@@ -97,6 +93,7 @@ class Restoring:
     `snapshot` is a file of the panel's machine. `flags` tell etcd's own tool who the
     member is and who the others are. `version` is that of the member; `image` has the
     tool, which etcd 3.4 lacks. Processes use the newest tool of their machine.
+    `login` is for a test restore of a snapshot that has authentication enabled.
     """
 
     volume: str
@@ -105,6 +102,7 @@ class Restoring:
     version: str
     flags: tuple[str, ...]
     image: str = ""
+    login: Login | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -149,14 +147,6 @@ class Rescued:
 
 class Driver(Protocol):
     """A host on which members run."""
-
-    def logged_in(self, login: Login | None) -> Self:
-        """The same host, whose members are asked with a login where they want one."""
-        ...
-
-    def try_login(self, endpoint: str, login: Login) -> None:
-        """BackendError unless a member takes the login, and it may do everything."""
-        ...
 
     def facts(self) -> HostFacts:
         """Whether the host can be used; never raises."""
@@ -320,28 +310,4 @@ class Driver(Protocol):
 
     def endpoint(self, name: str, published: str) -> str:
         """HOST:PORT at which the panel reaches a member's client port."""
-        ...
-
-    def probe(self, endpoint: str, timeout: float) -> MemberReport:
-        """Ask a member how it is; never raises."""
-        ...
-
-    def membership(self, endpoint: str) -> Membership:
-        """The member list of a cluster, by one of its members."""
-        ...
-
-    def maintenance(self, endpoint: str) -> Maintenance:
-        """The database of one member."""
-        ...
-
-    def snapshots(self, endpoint: str) -> Snapshots:
-        """A copy of the database of one member."""
-        ...
-
-    def probe_proxy(self, endpoint: str, timeout: float) -> bool | None:
-        """Whether a v2 proxy answers there, or a member; None: nothing answers."""
-        ...
-
-    def await_peer_answer(self, name: str, published: str, seconds: float) -> bool:
-        """Whether a member answered at its peer port within the time; never raises."""
         ...

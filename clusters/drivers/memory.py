@@ -1,29 +1,23 @@
 """Members of a pretended world, for tests only."""
 
-import hashlib
 import time
-from collections.abc import Generator, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.instance_config import InstanceConfig
-from clusters.core.login import Login
 from clusters.core.observed import (
     HostFacts,
     ImageSeen,
     InstanceSeen,
-    ListedMember,
-    MemberReport,
     ObjectSeen,
-    Releases,
     RunState,
     VolumeSeen,
 )
 from clusters.core.text import say
-from clusters.core.writes import NOSPACE, Alarm
 from clusters.drivers.base import (
     Launch,
     Progress,
@@ -34,11 +28,7 @@ from clusters.drivers.base import (
     Service,
     Stop,
 )
-from clusters.etcd.logins import REFUSED
-from clusters.etcd.maintenance import Maintenance
-from clusters.etcd.membership import Membership
 from clusters.etcd.pretended import answers, ask
-from clusters.etcd.snapshots import Hashed, Snapshots
 from clusters.etcd.wal import Position
 
 _LOOK_SECONDS = 0.05
@@ -47,24 +37,9 @@ _LOOK_SECONDS = 0.05
 class MemoryDriver:
     """An engine that is only pretended, at the other end of a socket."""
 
-    def __init__(
-        self,
-        socket_path: str,
-        *,
-        stall_seconds: float = 30.0,
-        login: Login | None = None,
-    ) -> None:
+    def __init__(self, socket_path: str, *, stall_seconds: float = 30.0) -> None:
         self._socket_path = socket_path
         self._stall_seconds = stall_seconds
-        self._login = login
-
-    def logged_in(self, login: Login | None) -> Self:
-        return type(self)(
-            self._socket_path, stall_seconds=self._stall_seconds, login=login
-        )
-
-    def try_login(self, endpoint: str, login: Login) -> None:
-        self._ask("member_login", login.user, login.password, endpoint)
 
     def facts(self) -> HostFacts:
         try:
@@ -130,44 +105,6 @@ class MemoryDriver:
     def endpoint(self, name: str, published: str) -> str:
         found: str = self._ask("endpoint", name, published)
         return found
-
-    def probe(self, endpoint: str, timeout: float) -> MemberReport:
-        try:
-            said = self._ask("probe", endpoint, timeout)
-        except BackendError as error:
-            return MemberReport(
-                endpoint=endpoint, reachable=False, error=str(error.text)
-            )
-        return self._let_in(_report(said))
-
-    def _let_in(self, said: MemberReport) -> MemberReport:
-        if not said.wants_login or self._login is None:
-            return said
-        try:
-            self.try_login(said.endpoint, self._login)
-        except BackendError as error:
-            return replace(said, is_login_refused=error.code == REFUSED)
-        return replace(said, is_let_in=True)
-
-    def membership(self, endpoint: str) -> Membership:
-        return PretendedMembership(self._socket_path, endpoint)
-
-    def maintenance(self, endpoint: str) -> Maintenance:
-        return PretendedMaintenance(self._socket_path, endpoint)
-
-    def snapshots(self, endpoint: str) -> Snapshots:
-        return PretendedSnapshots(self._socket_path, endpoint)
-
-    def probe_proxy(self, endpoint: str, timeout: float) -> bool | None:
-        try:
-            found: bool | None = self._ask("probe_proxy", endpoint, timeout)
-        except BackendError:
-            return None
-        return found
-
-    def await_peer_answer(self, name: str, published: str, seconds: float) -> bool:  # noqa: ARG002
-        """Pretended members do not ask one another."""
-        return True
 
     def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
         heard = time.monotonic()
@@ -291,96 +228,6 @@ class MemoryDriver:
         return ask(self._socket_path, verb, *args)
 
 
-class PretendedMembership:
-    """The member list of a pretended cluster."""
-
-    def __init__(self, socket_path: str, endpoint: str) -> None:
-        self._socket_path = socket_path
-        self._endpoint = endpoint
-
-    def listed(self) -> tuple[ListedMember, ...]:
-        return tuple(map(_listed, self._ask("member_list")))
-
-    def remove(self, member_id: int) -> None:
-        self._ask("member_remove", member_id)
-
-    def add_learner(self, peer_url: str) -> None:
-        self._ask("member_add", peer_url)
-
-    def promote(self, member_id: int) -> None:
-        self._ask("member_promote", member_id)
-
-    def move_leader(self, member_id: int) -> None:
-        self._ask("move_leader", member_id)
-
-    def alarmed(self) -> frozenset[int]:
-        return frozenset(self._ask("member_alarms"))
-
-    def disarm(self, member_id: int) -> None:
-        self._ask("disarm", member_id)
-
-    def _ask(self, verb: str, *args: Any) -> Any:
-        return ask(self._socket_path, verb, *args, self._endpoint)
-
-
-class PretendedMaintenance:
-    """The database of a pretended member."""
-
-    def __init__(self, socket_path: str, endpoint: str) -> None:
-        self._socket_path = socket_path
-        self._endpoint = endpoint
-
-    def compact(self, revision: int) -> None:
-        try:
-            self._ask("member_compact", revision)
-        except BackendError as error:
-            if error.code != "compacted":
-                raise
-
-    def defragment(self) -> None:
-        self._ask("member_defragment")
-
-    def alarms(self) -> frozenset[Alarm]:
-        return frozenset(Alarm(NOSPACE, i) for i in self._ask("member_alarms"))
-
-    def disarm(self, alarm: Alarm) -> None:
-        self._ask("disarm", alarm.member_id)
-
-    def test_write(self) -> None:
-        self._ask("member_test_write")
-
-    def releases(self) -> Releases:
-        return Releases(**self._ask("member_releases"))
-
-    def downgrade(self, line: str) -> None:
-        self._ask("member_downgrade", line)
-
-    def cancel_downgrade(self) -> None:
-        self._ask("member_downgrade", "")
-
-    def _ask(self, verb: str, *args: Any) -> Any:
-        return ask(self._socket_path, verb, *args, self._endpoint)
-
-
-class PretendedSnapshots:
-    """The database of a pretended member, which is small."""
-
-    def __init__(self, socket_path: str, endpoint: str) -> None:
-        self._socket_path = socket_path
-        self._endpoint = endpoint
-
-    def hashed(self, revision: int) -> Hashed:
-        return Hashed(**ask(self._socket_path, "member_hash", revision, self._endpoint))
-
-    def keys(self, revision: int) -> int:
-        return int(ask(self._socket_path, "member_keys", revision, self._endpoint))
-
-    def copy(self, stop: Stop) -> Generator[bytes]:  # noqa: ARG002 (it is quick)
-        whole = bytes.fromhex(ask(self._socket_path, "member_copy", self._endpoint))
-        yield whole
-        yield hashlib.sha256(whole).digest()
-
-
 def _content(asked: Restoring) -> tuple[list[str], str]:
     return list(asked.flags), asked.snapshot.read_bytes().hex()
 
@@ -390,14 +237,3 @@ def _instance(seen: Mapping[str, Any]) -> InstanceSeen:
     return InstanceSeen(
         **{**seen, "state": RunState(seen["state"]), "networks": networks}
     )
-
-
-def _report(said: Mapping[str, Any]) -> MemberReport:
-    members = tuple(map(_listed, said.get("members", ())))
-    alarms = tuple(said.get("alarms", ()))
-    return MemberReport(**{**said, "members": members, "alarms": alarms})
-
-
-def _listed(member: Mapping[str, Any]) -> ListedMember:
-    urls = {name: tuple(member[name]) for name in ("peer_urls", "client_urls")}
-    return ListedMember(**{**member, **urls})

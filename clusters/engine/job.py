@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from clusters.core.labels import object_labels
+from clusters.core.login import Login
 from clusters.core.observed import HostFacts, MemberReport, ObjectSeen
 from clusters.core.plan import Step
 from clusters.core.spec import ClusterSpec, MemberSpec
@@ -12,13 +13,18 @@ from clusters.discovery.base import Discovery
 from clusters.drivers.base import Driver, Progress, Stop
 from clusters.engine.meeting import Meeting
 from clusters.engine.shelf import Shelf
+from clusters.etcd.connection import Connection
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Tools:
-    """The outside world of one cluster."""
+    """The backends of one cluster: `drivers` run its members, `etcd` talks to them.
+
+    `etcd` takes the definition because an operation changes the members and ports.
+    """
 
     drivers: Mapping[str, Driver]
+    etcd: Callable[[ClusterSpec], Connection]
     discovery: Discovery
     meeting: Meeting
     installation: str
@@ -26,6 +32,7 @@ class Tools:
     repositories: Mapping[str, str]
     bootstrap_limit: timedelta
     shelf: Shelf
+    login: Login | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -58,6 +65,10 @@ class Job:
     @property
     def driver(self) -> Driver:
         return self.tools.drivers[self.step.host]
+
+    @property
+    def etcd(self) -> Connection:
+        return self.tools.etcd(self.spec)
 
     @property
     def member(self) -> MemberSpec:

@@ -12,7 +12,7 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
 from clusters.engine.belonging import without_strangers
-from clusters.engine.steps.health import endpoint_of, probe_members
+from clusters.engine.steps.health import probe_members
 from clusters.engine.steps.logins import without_quorum
 from clusters.models import Cluster, LoginTrial
 from clusters.models.login_trial import LIFETIME, TrialState
@@ -62,5 +62,4 @@ def _try(spec: ClusterSpec, login: Login) -> None:
     serving = [member for member in there if reports[member.name].serves]
     if not serving:
         raise without_quorum()
-    driver = tools.drivers[serving[0].host]
-    driver.try_login(endpoint_of(spec, driver, serving[0]), login)
+    tools.etcd(spec).try_login(serving[0].name, login)

@@ -6,7 +6,6 @@ from clusters.core.errors import BackendError
 from clusters.core.releases import Version
 from clusters.core.spec import ClusterSpec
 from clusters.engine.job import Tools
-from clusters.engine.steps.health import endpoint_of
 
 
 def is_past_return(now: ClusterSpec, planned: ClusterSpec, tools: Tools) -> bool:
@@ -18,9 +17,8 @@ def is_past_return(now: ClusterSpec, planned: ClusterSpec, tools: Tools) -> bool
     if before is None or now.version == planned.version:
         return False
     for member in now.peers:
-        driver = tools.drivers[member.host]
         with suppress(BackendError):
-            calls = driver.maintenance(endpoint_of(now, driver, member))
+            calls = tools.etcd(now).maintenance(member.name)
             works_as = Version.parse(calls.releases().cluster)
             if works_as is not None:
                 return works_as.line > before.line

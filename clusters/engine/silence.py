@@ -11,22 +11,21 @@ from clusters.core.observed import (
     RunState,
     Squatter,
 )
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.spec import MemberSpec
 from clusters.core.text import Text, say
-from clusters.drivers.base import Driver
-
-# Members answer their peers at once, even while they bootstrap or have no leader.
-PEER_SECONDS = 0.5
 
 
 def why_silent(
-    spec: ClusterSpec,
     member: MemberSpec,
     said: MemberReport,
     seen: InstanceSeen | None,
-    driver: Driver,
+    *,
+    is_peer_silent: bool,
 ) -> dict[str, Any]:
-    """Facts of a member whose ports tell more than its log; nothing otherwise."""
+    """Return the diagnosis of a member whose port is taken or whose process is frozen.
+
+    The result is empty for any other member.
+    """
     if said.instead:
         return _facts(
             Code.STRANGER,
@@ -34,10 +33,7 @@ def why_silent(
             say("Stop it, or move it to another port. The member needs this port."),
         )
     is_running = seen is not None and seen.state == RunState.RUNNING
-    if said.error != NO_ANSWER or not is_running:
-        return {}
-    peer = spec.peer_endpoint(member)
-    if driver.await_peer_answer(spec.instance(member), peer, PEER_SECONDS):
+    if said.error != NO_ANSWER or not is_running or not is_peer_silent:
         return {}
     return _facts(
         "frozen",

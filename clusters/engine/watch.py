@@ -20,6 +20,7 @@ from clusters.core.login_concerns import login_concerns
 from clusters.core.lost import GOING, volume_of
 from clusters.core.names import LABEL
 from clusters.core.observed import (
+    NO_ANSWER,
     HostFacts,
     InstanceSeen,
     MemberReport,
@@ -41,7 +42,7 @@ from clusters.engine.observe import observe
 from clusters.engine.odd_ones import odd_ones
 from clusters.engine.quota import proposed_quota
 from clusters.engine.silence import why_silent
-from clusters.engine.steps.health import PROBE_TIMEOUT, endpoint_of, probe_members
+from clusters.engine.steps.health import PROBE_TIMEOUT, probe_members
 from clusters.models import Cluster, Host, Member, Observation, Operation
 from clusters.models.clock import database_now
 from clusters.models.cluster_login import LoginLostError
@@ -50,13 +51,31 @@ from clusters.models.operation import ACTIVE
 log = logging.getLogger(__name__)
 
 _NOBODY: Mapping[str, MemberReport] = {}
+# Members answer their peers at once, even while they bootstrap or have no leader.
+PEER_SECONDS = 0.5
 
 
-class _Start(NamedTuple):
-    """When an observation began, and the highest revision known by then."""
+class CheckStart(NamedTuple):
+    """The start time of a health check, and what was stored at that time.
+
+    `previous` is the start time of the stored check, `reached` its highest revision.
+    """
 
     at: float
+    previous: float
     reached: Reached
+
+
+class EtcdProbes(NamedTuple):
+    """The responses of a cluster's members, by member name.
+
+    `silent_peers` timed out on both the client port and the peer port. `proxies` holds
+    the results of `Connection.probe_proxy`.
+    """
+
+    reports: Mapping[str, MemberReport]
+    silent_peers: frozenset[str]
+    proxies: Mapping[str, bool | None]
 
 
 def observe_host(host: Host) -> HostFacts:
@@ -84,30 +103,75 @@ def _remember_engine(host: Host, facts: HostFacts) -> None:
 def observe_cluster(
     cluster: Cluster, heard: Mapping[str, MemberReport] = _NOBODY
 ) -> ObservedCluster:
-    """How every member of a cluster is now, by its host's word and its own.
+    """Check a cluster's health and store the result; return the state of its hosts.
 
-    The members are asked unless all of them have just been `heard`.
+    The members are probed unless `heard` has a fresh report for each of them.
     """
-    began = database_now(Cluster.objects.filter(pk=cluster.pk)).timestamp()
-    previous = Observation.began_at(cluster.pk)
+    start = start_check(cluster)
     spec = cluster.to_spec()
     tools = wiring.tools_for(spec)
-    # Read before the members are asked, so their answers cannot be lower.
-    before = _reached(Observation.objects.filter(cluster=cluster).first())
+    seen = inspect_hosts(cluster, spec, tools)
+    probes = probe_etcd(spec, tools, heard)
+    record(cluster, spec, tools, seen, probes, start=start)
+    return seen
+
+
+def start_check(cluster: Cluster) -> CheckStart:
+    """Read the stored state before probing, so that no reported revision is older."""
+    return CheckStart(
+        at=database_now(Cluster.objects.filter(pk=cluster.pk)).timestamp(),
+        previous=Observation.began_at(cluster.pk),
+        reached=_reached(Observation.objects.filter(cluster=cluster).first()),
+    )
+
+
+def inspect_hosts(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ObservedCluster:
+    """Return the cluster's instances and volumes, and rejoin its network if needed."""
     seen = with_data(cluster, spec, tools, observe(spec, tools))
     _rejoin(spec, tools, seen)
+    return seen
+
+
+def probe_etcd(
+    spec: ClusterSpec, tools: Tools, heard: Mapping[str, MemberReport] = _NOBODY
+) -> EtcdProbes:
+    """Probe the members and proxies, without using the database."""
+    etcd = tools.etcd(spec)
     all_heard = heard.keys() >= {member.name for member in spec.peers}
-    said = heard if all_heard else probe_members(spec, tools)
-    if outdated.store_adopted_ids(cluster, spec, seen, said):
+    reports = heard if all_heard else probe_members(spec, tools)
+    timed_out = [m.name for m in spec.peers if reports[m.name].error == NO_ANSWER]
+    return EtcdProbes(
+        reports=reports,
+        silent_peers=frozenset(
+            name for name in timed_out if not etcd.await_peer_answer(name, PEER_SECONDS)
+        ),
+        proxies={m.name: etcd.probe_proxy(m.name, PROBE_TIMEOUT) for m in spec.proxies},
+    )
+
+
+def record(
+    cluster: Cluster,
+    spec: ClusterSpec,
+    tools: Tools,
+    seen: ObservedCluster,
+    probes: EtcdProbes,
+    *,
+    start: CheckStart,
+) -> None:
+    """Store the status of each member and of the cluster, unless a newer one is stored.
+
+    The only call to a host reads the log of a member that is down.
+    """
+    if outdated.store_adopted_ids(cluster, spec, seen, probes.reports):
         spec = cluster.to_spec()
-    ours = hear(cluster, spec, seen, said)
-    if Observation.began_at(cluster.pk) > max(began, previous):
-        return seen  # a newer observation was stored meanwhile
+    ours = hear(cluster, spec, seen, probes.reports)
+    if Observation.began_at(cluster.pk) > max(start.at, start.previous):
+        return
     members = []
     for row in cluster.members.all():
         member = spec.member(row.name)
         if member.role == Role.PROXY:
-            _observe_proxy(row, member, spec, seen, tools)
+            _observe_proxy(row, spec, seen, tools, is_proxy=probes.proxies[row.name])
             continue
         if member.waits_to_join and not member.counts:
             continue  # there is nothing of it yet, or nothing any more
@@ -115,9 +179,9 @@ def observe_cluster(
         status = _status(spec, member, seen, report)
         facts = _member_facts(spec, member, seen, ours.reports)
         instance, driver = _instance(spec, member, seen), tools.drivers[member.host]
-        facts |= why_silent(spec, member, report, instance, driver) or why_down(
-            row, status, instance, driver
-        )
+        is_peer_silent = row.name in probes.silent_peers
+        silence = why_silent(member, report, instance, is_peer_silent=is_peer_silent)
+        facts |= silence or why_down(row, status, instance, driver)
         facts |= of_data(spec, member, seen, hands_off=cluster.hands_off)
         if member.is_stopped and not report.reachable:
             facts |= _by_whom(row)
@@ -125,8 +189,7 @@ def observe_cluster(
         if member.counts:
             now = _now(row.name, status, report, facts)
             members.append(replace(now, is_stopped=member.is_stopped))
-    _judge(cluster, spec, seen, ours, members, _Start(began, before))
-    return seen
+    _judge(cluster, spec, seen, ours, members, start)
 
 
 def _by_whom(row: Member) -> dict[str, Any]:
@@ -143,16 +206,16 @@ def _by_whom(row: Member) -> dict[str, Any]:
 
 def _observe_proxy(
     row: Member,
-    member: MemberSpec,
     spec: ClusterSpec,
     seen: ObservedCluster,
     tools: Tools,
+    *,
+    is_proxy: bool | None,
 ) -> None:
     """A proxy is no part of the quorum, so it says nothing of the cluster's state."""
+    member = spec.member(row.name)
     driver = tools.drivers[member.host]
-    endpoint = endpoint_of(spec, driver, member)
-    is_proxy = driver.probe_proxy(endpoint, PROBE_TIMEOUT)
-    silent = MemberReport(endpoint=endpoint, reachable=False)
+    silent = MemberReport(endpoint=spec.endpoint(member), reachable=False)
     status = MemberStatus.PROXY if is_proxy else _status(spec, member, seen, silent)
     facts = _member_facts(spec, member, seen, {member.name: silent})
     facts |= why_down(row, status, _instance(spec, member, seen), driver)
@@ -265,10 +328,10 @@ def _judge(
     seen: ObservedCluster,
     ours: Heard,
     members: Sequence[MemberNow],
-    start: _Start,
+    start: CheckStart,
 ) -> None:
     """Keep what all of it means for the cluster."""
-    began, before = start
+    began, before = start.at, start.reached
     known = known_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
     reached = before.after(_revision(ours), timezone.now().isoformat())

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from django.conf import settings
 
 from clusters.core.dns.coredns import OLD_DNS_IMAGE
+from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.login import Login
 from clusters.core.meeting import OPEN_ACCESS, StoreAccess, StoreProtocol, Ticket
 from clusters.core.observed import HostFacts
@@ -42,8 +43,11 @@ from clusters.drivers.process import ProcessDriver
 from clusters.drivers.process.releases import Releases
 from clusters.engine.job import Tools
 from clusters.engine.meeting import Meeting
+from clusters.engine.member_access import member_access
 from clusters.engine.shelf import Shelf
 from clusters.engine.store_urls import panel_address, stranger_address
+from clusters.etcd.connection import Connection, EtcdConnection
+from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Host, Installation, Store
 from clusters.models.cluster_login import LoginLostError, unseal_login
 from clusters.snapshots.folder import SnapshotFolder
@@ -95,11 +99,12 @@ def tools_for(spec: ClusterSpec) -> Tools:
     hosts = Host.objects.select_related("observation").filter(name__in=names)
     found = {host.name: host for host in hosts}
     drivers = {name: driver_for(host) for name, host in found.items()}
-    if login := _login_to(spec.name):
-        drivers = {name: driver.logged_in(login) for name, driver in drivers.items()}
+    login = _login_to(spec.name)
     meeting = _meeting(spec, drivers)
     return Tools(
         drivers=drivers,
+        etcd=lambda spec: connection_for(spec, found, Credentials(login=login)),
+        login=login,
         discovery=_discovery(spec, meeting.access, drivers),
         meeting=meeting,
         installation=Installation.mark(),
@@ -108,6 +113,23 @@ def tools_for(spec: ClusterSpec) -> Tools:
         bootstrap_limit=timedelta(seconds=settings.PANEL_BOOTSTRAP_SECONDS),
         shelf=shelf(),
     )
+
+
+def connection_for(
+    spec: ClusterSpec, hosts: Mapping[str, Host], credentials: Credentials
+) -> Connection:
+    """Return the etcd connection of a managed cluster, without a database query."""
+
+    def access(name: str) -> MemberAccess:
+        member = spec.member(name)
+        return member_access(spec, member, driver_for(hosts[member.host]), credentials)
+
+    def socket_of(name: str) -> str:
+        return hosts[spec.member(name).host].address or settings.PANEL_MEMORY_SOCKET
+
+    if spec.host_kind == HostKind.MEMORY:
+        return FakeConnection(access, socket_of)
+    return EtcdConnection(access)
 
 
 def _login_to(cluster_name: str) -> Login | None:

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.etcd.access import Trust
 from clusters.core.login import Login
 from clusters.core.observed import (
     NO_ANSWER,
@@ -36,7 +37,12 @@ _ALARM = re.compile(r"(?:memberID:(\d+)\s+)?\balarm:(\w+)")
 _QUOTA_FIELD = 12
 
 
-def probe(endpoint: str, timeout: float, login: Login | None = None) -> MemberReport:
+def probe(
+    endpoint: str,
+    timeout: float,
+    login: Login | None = None,
+    trust: Trust | None = None,
+) -> MemberReport:
     """What the member at HOST:PORT says of itself, within about `timeout` seconds.
 
     Never raises. A member that still bootstraps holds its port but answers nothing:
@@ -49,21 +55,23 @@ def probe(endpoint: str, timeout: float, login: Login | None = None) -> MemberRe
     from clusters.etcd.entrance import open_member
 
     ends = time.monotonic() + timeout
-    client = open_member(*address, timeout, login)
+    client = open_member(*address, timeout, login, trust)
     try:
-        return _ask(client, endpoint, ends)
+        return _ask(client, endpoint, ends, trust)
     except grpc.RpcError as error:
         if _is_shut_out(client, words := str(error.details())):
-            return _from_outside(endpoint, words, ends)
+            return _from_outside(endpoint, words, ends, trust)
         why = reason(error)
         if why == NO_ANSWER and not takes_connections(*address):
             why = "unavailable"
-        return _silent(endpoint, why, instead(error, address, _left(ends)))
+        # A failed TLS handshake does not show that another program has the port.
+        other = "" if trust else instead(error, address, _left(ends))
+        return _silent(endpoint, why, other)
     finally:
         client.close()
 
 
-def _ask(client: Any, endpoint: str, ends: float) -> MemberReport:
+def _ask(client: Any, endpoint: str, ends: float, trust: Trust | None) -> MemberReport:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.StatusRequest()
@@ -74,7 +82,7 @@ def _ask(client: Any, endpoint: str, ends: float) -> MemberReport:
     refusal, revision = _read(client, status, ends)
     is_shut_out, words = _is_shut_out(client, refusal), refusal
     if is_shut_out:
-        openly = _from_outside(endpoint, words, ends)
+        openly = _from_outside(endpoint, words, ends, trust)
         refusal, revision = openly.error, openly.revision
     listed = _members(client, linearizable=not refusal, ends=ends)
     alarms, corrupt = alarms_in(status.errors)
@@ -113,8 +121,10 @@ def _has_logged_in(client: Any) -> bool:
     return client.entrance is not None and client.entrance.is_wanted
 
 
-def _from_outside(endpoint: str, words: str, ends: float) -> MemberReport:
-    openly = ask_openly(endpoint, max(_left(ends), _OPEN_SECONDS))
+def _from_outside(
+    endpoint: str, words: str, ends: float, trust: Trust | None
+) -> MemberReport:
+    openly = ask_openly(endpoint, max(_left(ends), _OPEN_SECONDS), trust)
     return replace(openly, is_login_refused=is_refused(words))
 
 

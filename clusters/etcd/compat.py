@@ -10,8 +10,6 @@ No channel may be opened before a fork; a client is made for each task, and clos
 
 import os
 import sys
-import time
-from collections.abc import Callable
 from typing import Any
 
 # gRPC writes to stderr of its own accord; whatever matters comes back as an error.
@@ -23,8 +21,6 @@ import grpc
 sys.modules.setdefault("etcd3.etcdrpc", etcdrpc)
 
 import etcd3  # noqa: E402
-import etcd3.locks  # noqa: E402
-import tenacity  # noqa: E402
 
 from clusters.core.etcd.access import Trust  # noqa: E402
 
@@ -33,23 +29,6 @@ __all__ = ["etcd3", "etcdrpc", "grpc", "open_client"]
 if etcd3.etcdrpc is not etcdrpc:
     raise ImportError("etcd3 was imported before clusters.etcd.compat")
 
-
-class _Tenacity:
-    """tenacity as it was before 7: `wait` gets the number of the try and the time."""
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(tenacity, name)
-
-    @staticmethod
-    def retry(*args: Any, wait: Callable[..., float] | None = None, **rest: Any) -> Any:
-        if wait is not None:
-            rest["wait"] = lambda state: wait(
-                state.attempt_number, time.monotonic() - state.start_time
-            )
-        return tenacity.retry(*args, **rest)
-
-
-etcd3.locks.tenacity = _Tenacity()
 
 # Each client dials for itself: shared connections would share their back-off too, and a
 # member that has just started would count as away for a second.

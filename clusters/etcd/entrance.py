@@ -12,6 +12,7 @@ import time
 from typing import Any
 
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import Trust
 from clusters.core.login import Login
 from clusters.core.text import quote, say
 from clusters.etcd.compat import etcdrpc, grpc, open_client
@@ -42,13 +43,19 @@ _STUBS = {
 _tokens: dict[tuple[str, Login], str] = {}
 
 
-def open_member(host: str, port: int, timeout: float, login: Login | None) -> Any:
+def open_member(
+    host: str,
+    port: int,
+    timeout: float,
+    login: Login | None,
+    trust: Trust | None = None,
+) -> Any:
     """A client of one member (compat.open_client) that logs in where that is wanted.
 
     Its `entrance` tells what became of that; without a login it is None. `entered` is
     the channel for calls without a stub.
     """
-    client = open_client(host, port, timeout)
+    client = open_client(host, port, timeout, trust)
     client.entrance, client.entered = None, client.channel
     if login is not None:
         entrance = Entrance(client.channel, f"{host}:{port}", login)
@@ -125,10 +132,12 @@ class Entrance(
         return token
 
 
-def try_login(endpoint: str, login: Login, seconds: float) -> None:
+def try_login(
+    endpoint: str, login: Login, seconds: float, trust: Trust | None = None
+) -> None:
     """BackendError unless the member takes the login and it may do everything."""
     host, _, port = endpoint.rpartition(":")
-    client = open_client(host, int(port), seconds)
+    client = open_client(host, int(port), seconds, trust)
     try:
         token = _authenticate(client.channel, login, seconds)
         found = etcdrpc.AuthStub(client.channel).UserGet(

@@ -5,6 +5,7 @@ import json
 from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import Trust
 from clusters.core.login import Login
 from clusters.core.observed import Releases
 from clusters.core.text import quote, say
@@ -62,10 +63,13 @@ class Maintenance(Protocol):
 class EtcdMaintenance:
     """By gRPC, at HOST:PORT."""
 
-    def __init__(self, endpoint: str, login: Login | None = None) -> None:
+    def __init__(
+        self, endpoint: str, login: Login | None = None, trust: Trust | None = None
+    ) -> None:
         self._host, _, port = endpoint.rpartition(":")
         self._port = int(port)
         self._login = login
+        self._trust = trust
 
     def compact(self, revision: int) -> None:
         from clusters.etcd.compat import etcdrpc
@@ -108,7 +112,7 @@ class EtcdMaintenance:
     def releases(self) -> Releases:
         try:
             said = json.loads(
-                get(f"{self._host}:{self._port}", "/version", SECONDS).body
+                get(f"{self._host}:{self._port}", "/version", SECONDS, self._trust).body
             )
         except (OSError, ValueError) as error:
             words = say("{name} does not answer.", name=f"{self._host}:{self._port}")
@@ -145,7 +149,7 @@ class EtcdMaintenance:
             if error.code != REFUSED:
                 raise
             rejected = error
-        anonymous = EtcdMaintenance(f"{self._host}:{self._port}")
+        anonymous = EtcdMaintenance(f"{self._host}:{self._port}", trust=self._trust)
         try:
             return anonymous._call(stub, name, request, SECONDS)
         except BackendError as error:
@@ -157,7 +161,7 @@ class EtcdMaintenance:
         from clusters.etcd.compat import grpc
         from clusters.etcd.entrance import open_member
 
-        client = open_member(self._host, self._port, seconds, self._login)
+        client = open_member(self._host, self._port, seconds, self._login, self._trust)
         try:
             return getattr(getattr(client, stub), name)(request, timeout=seconds)
         except grpc.RpcError as error:

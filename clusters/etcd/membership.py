@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import Trust
 from clusters.core.login import Login
 from clusters.core.observed import ListedMember
 from clusters.core.text import quote, say
@@ -66,10 +67,13 @@ class Membership(Protocol):
 class EtcdMembership:
     """By gRPC, at HOST:PORT."""
 
-    def __init__(self, endpoint: str, login: Login | None = None) -> None:
+    def __init__(
+        self, endpoint: str, login: Login | None = None, trust: Trust | None = None
+    ) -> None:
         self._host, _, port = endpoint.rpartition(":")
         self._port = int(port)
         self._login = login
+        self._trust = trust
 
     def listed(self) -> tuple[ListedMember, ...]:
         answer = self._call(
@@ -139,7 +143,7 @@ class EtcdMembership:
         from clusters.etcd.compat import etcdrpc, grpc
         from clusters.etcd.entrance import open_member
 
-        client = open_member(self._host, self._port, SECONDS, self._login)
+        client = open_member(self._host, self._port, SECONDS, self._login, self._trust)
         try:
             return ask(etcdrpc, client)
         except grpc.RpcError as error:

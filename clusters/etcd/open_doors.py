@@ -8,13 +8,14 @@ in all versions, and also Status and the member list from 3.4.42, 3.5.28 and 3.6
 import json
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from http import HTTPStatus
 from typing import Any
 
+from clusters.core.etcd.access import Trust
 from clusters.core.observed import NO_LEADER, ListedMember, MemberReport
-from clusters.etcd.plain import get
+from clusters.etcd.plain import Answer, get
 
 _ALARMS = ("NOSPACE", "CORRUPT")
 _NUMBERS = (
@@ -31,12 +32,20 @@ _NUMBER = re.compile(rf"^({'|'.join(_NUMBERS)}) (\S+)$", re.MULTILINE)
 _LABEL = re.compile(r'^(etcd_server_(?:id|version))\{\w+="([^"]*)"\}', re.MULTILINE)
 _LEAST_SECONDS = 0.02
 
+_Fetch = Callable[[str], Answer]
 
-def ask_openly(endpoint: str, seconds: float) -> MemberReport:
+
+def ask_openly(
+    endpoint: str, seconds: float, trust: Trust | None = None
+) -> MemberReport:
     """A member that wants a login, by what it tells everybody; never raises."""
     ends = time.monotonic() + seconds
-    serves, alarms = _health(endpoint, ends)
-    texts, numbers = _metrics(endpoint, ends)
+
+    def fetch(path: str) -> Answer:
+        return get(endpoint, path, _left(ends), trust)
+
+    serves, alarms = _health(fetch)
+    texts, numbers = _metrics(fetch)
     member_id = int(texts.get("etcd_server_id", "0"), 16)
     leads = bool(numbers.get("etcd_server_is_leader"))
     is_learner = bool(numbers.get("etcd_server_is_learner"))
@@ -67,35 +76,35 @@ def ask_openly(endpoint: str, seconds: float) -> MemberReport:
 
 
 def ask_peer_port(
-    endpoint: str, seconds: float
+    endpoint: str, seconds: float, trust: Trust | None = None
 ) -> tuple[int, tuple[ListedMember, ...]]:
     """The cluster's ID and the list that a member gives to its peers; 0: none."""
     try:
-        answer = get(endpoint, "/members", seconds)
+        answer = get(endpoint, "/members", seconds, trust)
         rows = json.loads(answer.body)
         return int(answer.headers["x-etcd-cluster-id"], 16), tuple(map(_listed, rows))
     except (OSError, ValueError, LookupError, TypeError):
         return 0, ()
 
 
-def _health(endpoint: str, ends: float) -> tuple[bool, tuple[str, ...]]:
+def _health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:
     """Whether it answered a linearizable read, and the alarms.
 
     An alarm makes it ill as long as it is not left out of the question.
     """
-    if _is_well(endpoint, ends):
+    if _is_well(fetch):
         return True, ()
-    if not _is_well(endpoint, ends, *_ALARMS):
+    if not _is_well(fetch, *_ALARMS):
         return False, ()
     others = {alarm: [a for a in _ALARMS if a != alarm] for alarm in _ALARMS}
-    return True, tuple(a for a in _ALARMS if not _is_well(endpoint, ends, *others[a]))
+    return True, tuple(a for a in _ALARMS if not _is_well(fetch, *others[a]))
 
 
-def _is_well(endpoint: str, ends: float, *without: str) -> bool:
+def _is_well(fetch: _Fetch, *without: str) -> bool:
     """Also when it has no such page: then nothing speaks against it."""
     query = "&".join(f"exclude={alarm}" for alarm in without)
     try:
-        answer = get(endpoint, f"/health?{query}", _left(ends))
+        answer = fetch(f"/health?{query}")
     except TimeoutError:
         return False
     except OSError:
@@ -105,10 +114,10 @@ def _is_well(endpoint: str, ends: float, *without: str) -> bool:
     return is_left_out or answer.status != HTTPStatus.SERVICE_UNAVAILABLE
 
 
-def _metrics(endpoint: str, ends: float) -> tuple[Mapping[str, str], Mapping[str, int]]:
+def _metrics(fetch: _Fetch) -> tuple[Mapping[str, str], Mapping[str, int]]:
     """Its names for itself, and its numbers."""
     with suppress(OSError, ValueError):
-        page = get(endpoint, "/metrics", _left(ends)).body
+        page = fetch("/metrics").body
         numbers = {name: int(float(value)) for name, value in _NUMBER.findall(page)}
         return dict(_LABEL.findall(page)), numbers
     return {}, {}

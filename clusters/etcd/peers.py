@@ -1,9 +1,11 @@
-"""What members are asked over plain HTTP: to answer as a peer, and as a v2 proxy."""
+"""What members are asked over HTTP: to answer as a peer, and as a v2 proxy."""
 
-import http.client
 import threading
 import time
 from http import HTTPStatus
+
+from clusters.core.etcd.access import Trust
+from clusters.etcd.plain import get
 
 # What a member asks the others before it bootstraps.
 _QUESTION = "/members"
@@ -14,41 +16,38 @@ _PROXY = "/v2/config/local/proxy"
 _PROXY_ANSWERS = frozenset({HTTPStatus.OK, HTTPStatus.NOT_FOUND})
 
 
-def await_peer_answer(endpoint: str, seconds: float) -> bool:
+def await_peer_answer(
+    endpoint: str, seconds: float, trust: Trust | None = None
+) -> bool:
     """Whether HOST:PORT, a peer port, answered within the time; never raises."""
     ends, pause = time.monotonic() + seconds, threading.Event()
     while (left := ends - time.monotonic()) > 0:
-        if _answers(endpoint, min(left, _TRY_SECONDS)):
+        if _answers(endpoint, min(left, _TRY_SECONDS), trust):
             return True
         pause.wait(_PAUSE)
     return False
 
 
-def probe_proxy(endpoint: str, timeout: float) -> bool | None:
+def probe_proxy(
+    endpoint: str, timeout: float, trust: Trust | None = None
+) -> bool | None:
     """Whether a v2 proxy answers at HOST:PORT, or a member; never raises.
 
     None: nothing answers, or what answers is neither.
     """
-    said = _status(endpoint, _PROXY, timeout)
+    said = _status(endpoint, _PROXY, timeout, trust)
     return said == HTTPStatus.OK if said in _PROXY_ANSWERS else None
 
 
-def _answers(endpoint: str, seconds: float) -> bool:
+def _answers(endpoint: str, seconds: float, trust: Trust | None) -> bool:
     """A member that holds its port already answers as soon as it serves its peers."""
-    return _status(endpoint, _QUESTION, seconds) is not None
+    return _status(endpoint, _QUESTION, seconds, trust) is not None
 
 
-def _status(endpoint: str, path: str, seconds: float) -> int | None:
+def _status(
+    endpoint: str, path: str, seconds: float, trust: Trust | None
+) -> int | None:
     try:
-        wire = http.client.HTTPConnection(endpoint, timeout=seconds)
-    except http.client.InvalidURL:
+        return get(endpoint, path, seconds, trust).status
+    except (OSError, ValueError):
         return None
-    try:
-        wire.request("GET", path)
-        answer = wire.getresponse()
-        answer.read()
-    except (OSError, http.client.HTTPException):
-        return None
-    finally:
-        wire.close()
-    return answer.status

@@ -1,10 +1,13 @@
-"""One question over plain HTTP, answered whole within its time or not at all."""
+"""One question over HTTP, answered whole within its time or not at all."""
 
 import re
 import socket
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
+
+from clusters.core.etcd.access import Trust
+from clusters.etcd.certificates import tls_context
 
 # /metrics has some 200 kB.
 _MOST_BYTES = 8 * 1024**2
@@ -22,17 +25,27 @@ class Answer:
     body: str
 
 
-def get(endpoint: str, path: str, seconds: float) -> Answer:
+def get(endpoint: str, path: str, seconds: float, trust: Trust | None = None) -> Answer:
     """What HOST:PORT answers; OSError when it is no answer, or comes too slowly.
 
     The time is that of the whole answer: who sends a byte now and then gains nothing.
     """
     ends = time.monotonic() + seconds
     host, _, port = endpoint.rpartition(":")
-    with socket.create_connection((host, int(port)), timeout=seconds) as wire:
+    with _connect(host, int(port), seconds, trust) as wire:
         # 1.0, so that the end of the answer is the end of the connection.
         wire.sendall(f"GET {path} HTTP/1.0\r\nHost: {endpoint}\r\n\r\n".encode())
         return _parsed(_whole(wire, ends))
+
+
+def _connect(
+    host: str, port: int, seconds: float, trust: Trust | None
+) -> socket.socket:
+    wire = socket.create_connection((host, port), timeout=seconds)
+    if trust is None:
+        return wire
+    with wire:
+        return tls_context(trust).wrap_socket(wire, server_hostname=trust.name or host)
 
 
 def _whole(wire: socket.socket, ends: float) -> bytes:

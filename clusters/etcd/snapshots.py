@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import Trust
 from clusters.core.login import Login
 from clusters.core.text import quote, say
 from clusters.etcd.blobs import SNAPSHOT, blob_of
@@ -61,11 +62,13 @@ class EtcdSnapshots:
         self,
         endpoint: str,
         login: Login | None = None,
+        trust: Trust | None = None,
         *,
         silent_seconds: float = SILENT_SECONDS,
     ) -> None:
         self._endpoint = endpoint
         self._login = login
+        self._trust = trust
         self._silent_seconds = silent_seconds
 
     def hashed(self, revision: int) -> Hashed:
@@ -116,7 +119,7 @@ class EtcdSnapshots:
         from clusters.etcd.entrance import open_member
 
         host, _, port = self._endpoint.rpartition(":")
-        client = open_member(host, int(port), _CALL_SECONDS, self._login)
+        client = open_member(host, int(port), _CALL_SECONDS, self._login, self._trust)
         try:
             yield client
         except grpc.RpcError as error:

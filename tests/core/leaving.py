@@ -108,7 +108,7 @@ class Leaving:
 
     def is_healthy(self):
         return all(
-            self.world.driver.probe(self.spec.endpoint(member), 1.0).linearizable
+            self.world.etcd.probe(self.spec.endpoint(member), 1.0).linearizable
             for member in self.spec.voters
         )
 

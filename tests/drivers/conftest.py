@@ -11,6 +11,7 @@ from clusters.core.spec import HostKind
 from clusters.discovery.memory import MemoryResolver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
+from clusters.etcd.fake_connection import FakeConnection
 from tests import parts
 from tests.drivers.place import (
     Place,
@@ -60,6 +61,7 @@ def pretended(world: World) -> Place:
         resolver=lambda server: MemoryResolver(world.socket, (server,)),
         open=lambda: MemoryDriver(world.socket),
         write=world.write,
+        connect=lambda access: FakeConnection(access, lambda _: world.socket),
     )
 
 
@@ -76,7 +78,7 @@ def of_processes(folder: Path, line: str) -> Place:
 
 def of_containers(which: str, stack: ExitStack) -> Place:
     parts.engine(which)
-    from tests.drivers.docker_world import docker_driver
+    from tests.drivers.docker_world import EngineConnection, docker_driver
 
     return Place(
         kind=HostKind.DOCKER,
@@ -85,6 +87,7 @@ def of_containers(which: str, stack: ExitStack) -> Place:
         name_server=COREDNS,
         open=lambda: stack.enter_context(docker_driver(which)),
         write=put_by_etcdctl,
+        connect=EngineConnection,
     )
 
 

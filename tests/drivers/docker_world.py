@@ -1,5 +1,6 @@
 """A real Docker engine for a test, and nothing left on it afterwards."""
 
+import pickle
 import secrets
 import subprocess
 import sys
@@ -14,6 +15,8 @@ from clusters.core.names import LABEL
 from clusters.core.observed import InstanceSeen, MemberReport
 from clusters.drivers.base import Launch, Service
 from clusters.drivers.docker import DockerDriver
+from clusters.etcd.connection import EtcdConnection
+from tests.drivers.place import by_address
 from tests.offline import REPOSITORY
 from tests.parts import engine, network_of
 from tests.ports import free_ports
@@ -38,7 +41,6 @@ def docker_world(which: str, **settings) -> Iterator["DockerWorld"]:
     url = engine(which)
     with network_of(which):
         world = DockerWorld(url, **settings)
-        world.driver.is_elsewhere = _network() != HOME
         try:
             yield world
         finally:
@@ -51,7 +53,6 @@ class TidyDriver(DockerDriver):
     def __init__(self, url: str, **settings) -> None:
         super().__init__(url, **{"repository": REPOSITORY, **settings})
         self.made: set[str] = set()
-        self.is_elsewhere = False
 
     def create_network(
         self, name: str, labels: Mapping[str, str], subnet: str = ""
@@ -71,13 +72,15 @@ class TidyDriver(DockerDriver):
         self.made.add(service.name)
         super().create_service(service)
 
-    def probe(self, endpoint: str, timeout: float) -> MemberReport:
-        """The threads of gRPC stay in the network in which the first was made, so an
-        engine with a network of its own is asked by a process of its own."""
-        if not self.is_elsewhere:
-            return super().probe(endpoint, timeout)
-        import pickle
 
+class EngineConnection(EtcdConnection):
+    """A connection that can also probe members in an engine's network namespace."""
+
+    def probe(self, member: str, timeout: float) -> MemberReport:
+        """Use a subprocess there: gRPC's threads stay in their first namespace."""
+        if _network() == HOME:
+            return super().probe(member, timeout)
+        endpoint = self.access(member).client.address
         command = [sys.executable, "-c", PROBE, endpoint, str(timeout)]
         answer = subprocess.run(command, stdout=subprocess.PIPE, check=True)
         return pickle.loads(answer.stdout)
@@ -90,6 +93,7 @@ class DockerWorld:
         self.url = url
         self.name = f"t{secrets.token_hex(4)}"
         self.driver = TidyDriver(url, **settings)
+        self.etcd = EngineConnection(by_address)
         self.raw = docker.APIClient(base_url=url, version="auto", timeout=60)
         self.images: set[str] = set()
 

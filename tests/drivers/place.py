@@ -12,6 +12,7 @@ from time import monotonic
 from typing import Any
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.access import Credentials, Endpoint, MemberAccess
 from clusters.core.flags import member_flags
 from clusters.core.labels import object_labels
 from clusters.core.names import LABEL
@@ -20,7 +21,9 @@ from clusters.core.spec import ClusterSpec, HostKind, MemberSpec
 from clusters.discovery.dns import Resolver
 from clusters.discovery.static import StaticDiscovery
 from clusters.drivers.base import Driver, Launch
+from clusters.engine.member_access import member_access
 from clusters.etcd.client import probe
+from clusters.etcd.connection import Connection, EtcdConnection
 from tests import parts
 from tests.ports import free_ports
 
@@ -51,6 +54,7 @@ class Place:
     folder: Path | None = None  # of a host of processes
     name_server: str = ""  # the image of one, where services can run
     resolver: Callable[[str], Any] = lambda server: Resolver((server,), RESOLVE_SECONDS)
+    connect: Callable[..., Connection] = EtcdConnection
 
     @property
     def in_containers(self) -> bool:
@@ -74,6 +78,14 @@ class Site:
             operation="op-1",
             fence=1,
         )
+
+    @property
+    def etcd(self) -> Connection:
+        return self.place.connect(self.access)
+
+    def access(self, name: str) -> MemberAccess:
+        member = self.spec.member(name)
+        return member_access(self.spec, member, self.driver, Credentials())
 
     def launch(self, member: MemberSpec, **changes: Any) -> Launch:
         volume = self.spec.volume(member)
@@ -120,8 +132,7 @@ class Site:
         return seen.id
 
     def endpoint(self, member: MemberSpec) -> str:
-        published = self.spec.endpoint(member)
-        return self.driver.endpoint(self.spec.instance(member), published)
+        return self.access(member.name).client.address
 
     def build(self) -> dict[str, MemberReport]:
         """The whole cluster; answers what each member says once it has formed."""
@@ -136,7 +147,7 @@ class Site:
         """Until it answers a linearizable read and knows every other by name."""
         ends = monotonic() + FORM_SECONDS
         while True:
-            report = self.driver.probe(self.endpoint(member), PROBE_SECONDS)
+            report = self.etcd.probe(member.name, PROBE_SECONDS)
             named = sum(bool(m.name) for m in report.members)
             if report.serves and named == self.spec.size:
                 return report
@@ -193,6 +204,12 @@ def cluster_of(place: Place, size: int) -> ClusterSpec:
         token=name,
         options=QUICK,
     )
+
+
+def by_address(address: str) -> MemberAccess:
+    """Resolve members whose name is their HOST:PORT."""
+    host, _, port = address.rpartition(":")
+    return MemberAccess(client=Endpoint(host=host, port=int(port)))
 
 
 def address_in(site, number):

@@ -10,7 +10,7 @@ from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
 from clusters.core.observed import RunState
 from clusters.core.spec import HostKind
-from tests.drivers.place import INSTALLATION, on_a_kind_of_host, until
+from tests.drivers.place import INSTALLATION, by_address, on_a_kind_of_host, until
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
@@ -132,7 +132,7 @@ def test_a_running_member_is_found_and_ended_by_a_new_driver(site, member):
     assert another.find_instance(site.spec.instance(member)) == before
     another.remove_instance(before.id)
     assert site.driver.find_instance(site.spec.instance(member)) is None
-    assert not site.driver.probe(site.endpoint(member), 0.3).reachable
+    assert not site.etcd.probe(member.name, 0.3).reachable
 
 
 def test_ports_of_a_running_member_are_busy_with_its_name_and_free_after_it(
@@ -305,7 +305,7 @@ def test_a_stopped_member_stays_so_until_it_is_started(site, member):
 
 
 def test_a_silent_port_is_reported_at_once_and_within_the_deadline(site):
-    report = site.driver.probe(f"127.0.0.1:{free_port()}", 0.5)
+    report = site.place.connect(by_address).probe(f"127.0.0.1:{free_port()}", 0.5)
     assert not report.reachable
     assert not report.serves
     assert report.error
@@ -314,8 +314,7 @@ def test_a_silent_port_is_reported_at_once_and_within_the_deadline(site):
 def test_a_started_member_answers_its_peers(site, member):
     site.make(member)
     site.start(member)
-    name, published = site.spec.instance(member), f"127.0.0.1:{member.peer_port}"
-    assert site.driver.await_peer_answer(name, published, 60.0)
+    assert site.etcd.await_peer_answer(member.name, 60.0)
 
 
 def test_a_network_is_seen_with_labels_and_the_names_on_it_until_it_is_removed(

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.access import Credentials
 from clusters.core.login import Login
 from clusters.drivers.base import Rescuing
 from clusters.drivers.restoring import ALONE
@@ -45,14 +46,15 @@ def locked(site, member):
 
 
 def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tmp_path):
-    driver, endpoint = site.driver.logged_in(ROOT), site.endpoint(member)
-    driver.try_login(endpoint, ROOT)
+    access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
+    etcd = site.place.connect(lambda _: access)
+    etcd.try_login(member.name, ROOT)
     file = tmp_path / "snapshot.db"
     with file.open("wb") as opened:
-        opened.writelines(driver.snapshots(endpoint).copy(never))
-    live = driver.snapshots(endpoint).hashed(locked)
+        opened.writelines(etcd.snapshots(member.name).copy(never))
+    live = etcd.snapshots(member.name).hashed(locked)
     asked = restoring(site, file, f"{site.spec.name}-trial", ALONE)
-    told = driver.try_snapshot(asked, locked, never)
+    told = site.driver.try_snapshot(replace(asked, login=ROOT), locked, never)
     assert (told.authentication, told.keys) == (True, 1)
     assert told.hash_kv == live.hash_kv
     for login, code, words in (
@@ -60,7 +62,7 @@ def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tm
         (WRONG, "login_refused", "the users and passwords of its time"),
     ):
         with pytest.raises(BackendError) as refusal:
-            site.driver.logged_in(login).try_snapshot(asked, locked, never)
+            site.driver.try_snapshot(replace(asked, login=login), locked, never)
         assert refusal.value.code == code
         assert words in str(refusal.value)
 

@@ -6,7 +6,8 @@ A host of processes has neither networks nor containers: there it owes a clear r
 import pytest
 
 from clusters.core.errors import BackendError
-from tests.drivers.place import address_in, on_a_kind_of_host
+from clusters.etcd.peers import probe_proxy
+from tests.drivers.place import address_in, by_address, on_a_kind_of_host
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
@@ -209,9 +210,9 @@ def test_a_file_goes_nowhere_but_into_its_folder(site, member, name):
 
 def test_a_member_is_no_proxy_and_a_silent_port_is_neither(site, member):
     silent = f"127.0.0.1:{free_port()}"
-    assert site.driver.probe_proxy(silent, 0.5) is None
-    assert site.driver.probe_proxy("nonsense", 0.5) is None
+    assert site.place.connect(by_address).probe_proxy(silent, 0.5) is None
+    assert probe_proxy("nonsense", 0.5) is None
     site.make(member)
     site.start(member)
     site.await_service(member)
-    assert site.driver.probe_proxy(site.endpoint(member), 60.0) is False
+    assert site.etcd.probe_proxy(member.name, 60.0) is False

@@ -33,7 +33,7 @@ def copied(site, member, tmp_path):
     revision = site.place.write(site.endpoint(member))
     file = tmp_path / "snapshot.db"
     with file.open("wb") as opened:
-        opened.writelines(site.driver.snapshots(site.endpoint(member)).copy(never))
+        opened.writelines(site.etcd.snapshots(member.name).copy(never))
     return file, revision
 
 
@@ -101,7 +101,7 @@ def test_a_damaged_snapshot_is_refused_and_leaves_no_volume_that_counts(
 
 def test_a_trial_tells_what_the_snapshot_holds_and_leaves_nothing(site, member, copied):
     file, revision = copied
-    live = site.driver.snapshots(site.endpoint(member))
+    live = site.etcd.snapshots(member.name)
     hashed, keys = live.hashed(revision), live.keys(revision)
     volume = f"{site.spec.name}-trial"
     asked = restoring(site, file, volume, ALONE)

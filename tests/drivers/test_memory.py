@@ -11,8 +11,9 @@ import pytest
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.drivers.memory import MemoryDriver
+from clusters.etcd.fake_connection import FakeConnection
 from tests.drivers.conftest import pretended
-from tests.drivers.place import Site, cluster_of, until
+from tests.drivers.place import Site, by_address, cluster_of, until
 
 REPO = Path(__file__).resolve().parents[2]
 ABSENT = "quay.io/coreos/etcd:v3.4.45"
@@ -34,7 +35,7 @@ def instance(site, number):
 
 
 def report(site, number):
-    return site.driver.probe(site.endpoint(site.spec.members[number - 1]), 1.0)
+    return site.etcd.probe(site.spec.members[number - 1].name, 1.0)
 
 
 def refused(call, *args):
@@ -129,7 +130,8 @@ def test_a_socket_where_nobody_is_counts_as_a_silent_engine(tmp_path):
     assert driver.facts().code == "engine_unreachable"
     with pytest.raises(Unavailable):
         driver.find_network("c1-net")
-    assert not driver.probe("127.0.0.1:23791", 0.1).reachable
+    etcd = FakeConnection(by_address, lambda _: str(tmp_path / "nobody"))
+    assert not etcd.probe("127.0.0.1:23791", 0.1).reachable
 
 
 def test_a_pull_tells_its_progress_and_brings_the_image(driver, world):

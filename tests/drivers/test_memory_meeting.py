@@ -12,6 +12,8 @@ from clusters.core.identity import as_hex, member_id
 from clusters.discovery.memory import MemoryRegistry, MemoryResolver
 from clusters.drivers.base import Launch, Service
 from clusters.drivers.memory import MemoryDriver
+from clusters.etcd.fake_connection import FakeConnection
+from tests.drivers.place import by_address
 from tests.ports import free_ports
 
 V2 = "http://store:2379/v2/keys/_etcd/registry/one"
@@ -24,6 +26,11 @@ def driver(world):
     driver = MemoryDriver(world.socket)
     driver.create_network(NET, {}, SUBNET)
     return driver
+
+
+@pytest.fixture
+def etcd(world):
+    return FakeConnection(by_address, lambda _: world.socket)
 
 
 @pytest.fixture
@@ -83,13 +90,13 @@ def cause(driver, name):
 
 @pytest.mark.parametrize("way", [f"--discovery={V2}", V3])
 def test_members_register_and_form_when_they_are_as_many_as_the_size(
-    driver, registry, run, way
+    driver, etcd, registry, run, way
 ):
     registry.write_size("one", 3)
     token = way.partition("=")[2]
     ends = [run(name, way) for name in ("a", "b")]
     assert [r.name for r in registry.look("one").registrations] == ["a", "b"]
-    assert not any(driver.probe(end, 1).reachable for end in ends)
+    assert not any(etcd.probe(end, 1).reachable for end in ends)
     assert "waiting for" in last(driver, "a")["msg"]
     ends.append(run("c", way))
     seen = registry.look("one")
@@ -97,8 +104,8 @@ def test_members_register_and_form_when_they_are_as_many_as_the_size(
     assert [r.member_id for r in seen.registrations] == list(map(as_hex, predicted))
     assert seen.registrations[0].peer_urls == ("http://a:2380",)
     assert not seen.is_fresh
-    assert [driver.probe(end, 1).member_id for end in ends] == predicted
-    assert {m.name for m in driver.probe(ends[0], 1).members} == {"a", "b", "c"}
+    assert [etcd.probe(end, 1).member_id for end in ends] == predicted
+    assert {m.name for m in etcd.probe(ends[0], 1).members} == {"a", "b", "c"}
 
 
 def test_a_token_is_known_by_its_url_its_path_and_itself(registry):
@@ -144,7 +151,7 @@ def test_a_size_that_is_no_number_ends_them(driver, world, run):
     assert "size key is bad" in last(driver, "a")["error"]
 
 
-def test_one_beyond_the_size_ends_or_becomes_a_proxy(driver, world, run):
+def test_one_beyond_the_size_ends_or_becomes_a_proxy(driver, etcd, world, run):
     world.register(V2, "1", ["x"])
     run("a", f"--discovery={V2}", "--discovery-fallback=exit")
     assert "cluster is full" in last(driver, "a")["error"]
@@ -152,7 +159,7 @@ def test_one_beyond_the_size_ends_or_becomes_a_proxy(driver, world, run):
     run("b", f"--discovery={V2}", **newer)
     assert "cluster is full" in last(driver, "b")["error"]
     extra = run("c", f"--discovery={V2}")
-    assert driver.probe_proxy(extra, 1) is True
+    assert etcd.probe_proxy(extra, 1) is True
 
 
 def test_the_same_name_or_the_same_member_twice_ends_it(driver, world, run):
@@ -165,16 +172,16 @@ def test_the_same_name_or_the_same_member_twice_ends_it(driver, world, run):
     assert "duplicate id" in last(driver, "b")["error"]
 
 
-def test_in_v3_one_that_starts_again_registers_again(driver, registry, run):
+def test_in_v3_one_that_starts_again_registers_again(driver, etcd, registry, run):
     registry.write_size("one", 2)
     run("a", V3)
     driver.remove_instance(driver.find_instance("c1-a").id)
     run("a", V3)
-    assert driver.probe(run("b", V3), 1).serves
+    assert etcd.probe(run("b", V3), 1).serves
 
 
 def test_while_the_store_is_away_members_wait_and_looks_are_refused(
-    driver, world, registry, run
+    driver, etcd, world, registry, run
 ):
     registry.write_size("one", 1)
     world.stop_registry()
@@ -187,21 +194,21 @@ def test_while_the_store_is_away_members_wait_and_looks_are_refused(
     assert "retry connecting" in last(driver, "a")["msg"]
     world.start_registry()
     assert registry.probe().version == "3.5.36"
-    assert driver.probe(end, 1).serves
+    assert etcd.probe(end, 1).serves
 
 
-def test_a_registration_can_be_held(driver, world, registry, run):
+def test_a_registration_can_be_held(etcd, world, registry, run):
     registry.write_size("one", 1)
     world.hold_registration("c1-a")
     end = run("a", V3)
     assert registry.look("one").is_fresh
-    assert not driver.probe(end, 1).reachable
+    assert not etcd.probe(end, 1).reachable
     world.let_register("c1-a")
-    assert driver.probe(end, 1).serves
+    assert etcd.probe(end, 1).serves
 
 
 def test_a_store_in_a_container_must_be_on_the_network_of_the_member(
-    driver, registry, run
+    driver, etcd, registry, run
 ):
     driver.create_network("s-net", {})
     registry.write_size("one", 1)
@@ -210,28 +217,30 @@ def test_a_store_in_a_container_must_be_on_the_network_of_the_member(
     end = run("a", f"--discovery={V2}")
     assert "retry connecting" in last(driver, "a")["msg"]
     driver.connect_instance(NET, store, ("store",))
-    assert driver.probe(end, 1).serves
+    assert etcd.probe(end, 1).serves
     driver.disconnect_instance(NET, store)
-    assert driver.probe(end, 1).serves  # it is needed for the first start alone
+    assert etcd.probe(end, 1).serves  # it is needed for the first start alone
 
 
-def test_a_member_that_lost_its_data_does_not_start_anew(driver, world, registry, run):
+def test_a_member_that_lost_its_data_does_not_start_anew(
+    driver, etcd, world, registry, run
+):
     registry.write_size("one", 2)
     ends = [run(name, V3) for name in "ab"]
-    assert driver.probe(ends[0], 1).serves
+    assert etcd.probe(ends[0], 1).serves
     driver.remove_instance(driver.find_instance("c1-b").id)
     world.wipe("c1-b-data")
     run("b", V3)
     assert "already been bootstrapped" in last(driver, "b")["error"]
 
 
-def test_an_extra_member_is_a_proxy_without_data(driver, registry, run):
+def test_an_extra_member_is_a_proxy_without_data(etcd, registry, run):
     registry.write_size("one", 1)
     first = run("a", f"--discovery={V2}")
     extra = run("x", f"--discovery={V2}", "--proxy=on", publish_peer=False)
-    assert driver.probe_proxy(extra, 1) is True
-    assert driver.probe_proxy(first, 1) is False
-    assert not driver.probe(extra, 1).reachable
+    assert etcd.probe_proxy(extra, 1) is True
+    assert etcd.probe_proxy(first, 1) is False
+    assert not etcd.probe(extra, 1).reachable
     assert [r.name for r in registry.look("one").registrations] == ["a"]
 
 
@@ -276,11 +285,11 @@ def by_records(run, name, address):
     )
 
 
-def test_members_form_by_the_records_of_a_name_server_that_runs_here(driver, run):
+def test_members_form_by_the_records_of_a_name_server_that_runs_here(driver, etcd, run):
     name_server(driver)
     end = by_records(run, "a", "10.9.0.11")
     by_records(run, "b", "10.9.0.12")
-    report = driver.probe(end, 1)
+    report = etcd.probe(end, 1)
     assert report.member_id == member_id(["http://a.ex.test:2380"], "t")
     assert [m.name for m in report.members] == ["a", "b"]
 

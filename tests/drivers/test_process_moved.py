@@ -191,6 +191,7 @@ def creating(site, member, **changes):
         step=on(member, StepKind.CREATE_MEMBER, NOTHING),
         tools=Tools(
             drivers={member.host: site.driver},
+            etcd=lambda _: site.etcd,
             discovery=StaticDiscovery(),
             meeting=None,
             installation=site.installation,

@@ -19,9 +19,9 @@ from django.db.models.functions import Now
 from clusters import actions, queries
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
-from clusters.drivers.memory import PretendedMembership
 from clusters.engine import execute, failpoints, run, sweep
 from clusters.engine import runner as a_slice
+from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import (
     Cluster,
     DiscoveryToken,

@@ -6,8 +6,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep, watch
+from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Operation
 from tests.engine.conftest import ASKER
 
@@ -17,14 +17,14 @@ FOUND = 0xABC
 @pytest.fixture
 def say_instead(monkeypatch):
     """What is heard at client ports, changed by a function of port and answer."""
-    probe = MemoryDriver.probe
+    probe = FakeConnection.probe
 
     def change(changed):
-        def heard(driver, endpoint, timeout):
-            port = int(endpoint.rpartition(":")[2])
-            return changed(port, probe(driver, endpoint, timeout))
+        def heard(etcd, member, timeout):
+            port = etcd.access(member).client.port
+            return changed(port, probe(etcd, member, timeout))
 
-        monkeypatch.setattr(MemoryDriver, "probe", heard)
+        monkeypatch.setattr(FakeConnection, "probe", heard)
 
     return change
 

@@ -8,10 +8,10 @@ from clusters import actions, queries
 from clusters.core.errors import BackendError
 from clusters.core.plan import StepKind
 from clusters.core.text import quote
-from clusters.drivers.memory import PretendedMaintenance
 from clusters.engine import limits
 from clusters.engine.held_data import has_formed
 from clusters.engine.steps import space
+from clusters.etcd.fake_connection import PretendedMaintenance
 from clusters.models import Cluster, Snapshot
 from tests.engine.conftest import ASKER
 

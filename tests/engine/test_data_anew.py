@@ -6,8 +6,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep, watch
+from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Observation, Operation
 from tests.engine.conftest import ASKER
 
@@ -66,13 +66,13 @@ def test_a_member_that_is_behind_is_no_loss(create, finish, world, monkeypatch):
     cluster = Cluster.objects.get(name="a")
     world.write(endpoint(cluster))
     watch.observe_cluster(cluster)
-    probe, first = MemoryDriver.probe, endpoint(cluster)
+    probe, first = FakeConnection.probe, endpoint(cluster)
 
-    def behind(driver, asked, timeout):
-        said = probe(driver, asked, timeout)
-        return replace(said, revision=1) if asked == first else said
+    def behind(etcd, member, timeout):
+        said = probe(etcd, member, timeout)
+        return replace(said, revision=1) if said.endpoint == first else said
 
-    monkeypatch.setattr(MemoryDriver, "probe", behind)
+    monkeypatch.setattr(FakeConnection, "probe", behind)
     assert verdict_of(cluster).state == "healthy"
 
 
@@ -95,13 +95,13 @@ def test_what_is_accepted_during_a_look_stays_accepted(written, world, monkeypat
 def test_the_data_of_another_cluster_say_nothing_before_they_are_accepted(
     written, monkeypatch
 ):
-    probe = MemoryDriver.probe
+    probe = FakeConnection.probe
 
-    def moved(driver, asked, timeout):
-        said = probe(driver, asked, timeout)
+    def moved(etcd, member, timeout):
+        said = probe(etcd, member, timeout)
         return replace(said, cluster_id=0xABC, revision=9000)
 
-    monkeypatch.setattr(MemoryDriver, "probe", moved)
+    monkeypatch.setattr(FakeConnection, "probe", moved)
     assert verdict_of(written).code == "other_id"
     monkeypatch.undo()
     assert verdict_of(written).state == "healthy", "the right data are back"

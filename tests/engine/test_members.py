@@ -6,8 +6,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.plan import StepKind
-from clusters.drivers.memory import PretendedMembership
 from clusters.engine import limits, sweep, watch
+from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Member, PortLease
 from clusters.queries import Wish
 from tests.engine.changing import is_well, refused

@@ -4,9 +4,9 @@ import pytest
 
 from clusters import actions
 from clusters.core.observed import MemberReport
-from clusters.drivers.memory import MemoryDriver
 from clusters.engine.steps.health import PROBE_TIMEOUT
 from clusters.engine.steps.membership import LeaveCluster
+from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster
 from clusters.queries import Wish
 from tests.engine.conftest import ASKER
@@ -21,36 +21,38 @@ REQUESTS = {
 @pytest.mark.parametrize("kind", REQUESTS)
 def test_slow_members_are_asked_again(kind, finish, monkeypatch, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
-    operation, probe = REQUESTS[kind](), MemoryDriver.probe
+    operation, probe = REQUESTS[kind](), FakeConnection.probe
 
-    def slow(driver, endpoint, timeout):
+    def slow(etcd, member, timeout):
+        endpoint = etcd.access(member).client.address
         if timeout > PROBE_TIMEOUT:
-            return probe(driver, endpoint, timeout)
+            return probe(etcd, member, timeout)
         return MemberReport(endpoint=endpoint, reachable=False, error="too late")
 
-    monkeypatch.setattr(MemoryDriver, "probe", slow)
+    monkeypatch.setattr(FakeConnection, "probe", slow)
     assert finish(operation).state == "succeeded"
 
 
 @pytest.mark.usefixtures("cluster")
 def test_one_slow_member_does_not_stop_a_removal(finish, monkeypatch):
-    wish, probe = Wish(kind="remove", member="etcd3"), MemoryDriver.probe
+    wish, probe = Wish(kind="remove", member="etcd3"), FakeConnection.probe
     operation = actions.change_members(
         ASKER, "a", wish, accept=["size_even"], confirm="etcd3"
     )
     spec = Cluster.objects.get().to_spec()
     missed = []
 
-    def slow(driver, endpoint, timeout):
+    def slow(etcd, member, timeout):
+        endpoint = etcd.access(member).client.address
         is_slow = endpoint == spec.endpoint(spec.member("etcd2"))
         if not is_slow or timeout > PROBE_TIMEOUT:
-            return probe(driver, endpoint, timeout)
+            return probe(etcd, member, timeout)
         missed.append(endpoint)
         return MemberReport(endpoint=endpoint, reachable=False, error="too late")
 
     def look(handler, job, original=LeaveCluster.look):
         with monkeypatch.context() as during_this_step:
-            during_this_step.setattr(MemoryDriver, "probe", slow)
+            during_this_step.setattr(FakeConnection, "probe", slow)
             return original(handler, job)
 
     monkeypatch.setattr(LeaveCluster, "look", look)

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from clusters.core.etcd.access import Credentials
 from clusters.core.outcome import Done, NotYet
 from clusters.core.plan.writes import verify_writes
 from clusters.core.writes import CORRUPT, NOSPACE, Alarm
@@ -12,8 +13,8 @@ from clusters.engine.execute import execute
 from clusters.engine.job import Job
 from clusters.etcd.client import probe
 from clusters.etcd.compat import etcdrpc, open_client
+from clusters.etcd.connection import EtcdConnection
 from clusters.etcd.maintenance import EtcdMaintenance
-from clusters.etcd.snapshots import EtcdSnapshots
 from tests.drivers.place import until
 from tests.etcd.test_client import PATIENCE, turn_login_on
 from tests.etcd.test_entrance import LINES, ROOT, WRONG
@@ -33,16 +34,17 @@ def activate(endpoint, kind, member_id):
 
 def verify(site, login=None):
     """The outcome of the step, with these stored credentials."""
-    driver = SimpleNamespace(
-        endpoint=site.driver.endpoint,
-        probe=lambda endpoint, _seconds: probe(endpoint, PATIENCE, login),
-        maintenance=lambda endpoint: EtcdMaintenance(endpoint, login),
-        snapshots=lambda endpoint: EtcdSnapshots(endpoint, login),
-    )
+
+    class Patient(EtcdConnection):
+        def probe(self, member, _timeout):
+            return super().probe(member, PATIENCE)
+
+    credentials = Credentials(login=login)
+    etcd = Patient(lambda name: replace(site.access(name), credentials=credentials))
     job = Job(
         spec=site.spec,
         step=verify_writes(site.spec),
-        tools=SimpleNamespace(drivers={"here": driver}),
+        tools=SimpleNamespace(etcd=lambda _: etcd),
         operation="op-1",
         fence=1,
         guard=lambda: None,

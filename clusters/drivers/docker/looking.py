@@ -16,8 +16,7 @@ from clusters.core.observed import (
     ObjectSeen,
     VolumeSeen,
 )
-from clusters.core.spec import CLIENT_PORT, PEER_PORT
-from clusters.drivers.asking import Asking
+from clusters.core.spec import CLIENT_PORT
 from clusters.drivers.base import WRITTEN
 from clusters.drivers.docker import (
     archives,
@@ -31,13 +30,12 @@ from clusters.drivers.docker.config import config_of
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.pullable import Pullable
 from clusters.drivers.ports import taken_ports
-from clusters.etcd.peers import await_peer_answer
 
 _MOST_LINES = 1000
 _LONGEST_LINE = 4000
 
 
-class Looking(Asking):
+class Looking:
     """One engine, as it is."""
 
     def __init__(self, engine: Connection, repository: str) -> None:
@@ -162,7 +160,8 @@ class Looking(Asking):
         return tuple(line[:_LONGEST_LINE] for line in shown[-lines:])
 
     def endpoint(self, name: str, published: str) -> str:
-        return self._reached(name, CLIENT_PORT, published)
+        """From within a container of the engine, members are reached by name."""
+        return f"{name}:{CLIENT_PORT}" if self._runs_inside() else published
 
     def published_udp(self, name: str, port: int) -> str:
         """Ports of a distant engine's own 127.0.0.1 are out of reach."""
@@ -175,13 +174,6 @@ class Looking(Asking):
             return seen.first_address(container, port)
         is_here = self._engine.dial().is_local
         return seen.published_udp(container, port) if is_here else ""
-
-    def await_peer_answer(self, name: str, published: str, seconds: float) -> bool:
-        return await_peer_answer(self._reached(name, PEER_PORT, published), seconds)
-
-    def _reached(self, name: str, port: int, published: str) -> str:
-        """From within a container of the engine, members are reached by name."""
-        return f"{name}:{port}" if self._runs_inside() else published
 
     def _runs_inside(self) -> bool:
         if self._is_within is None:

@@ -70,7 +70,7 @@ class Restoration(Looking):
                 self.restore_volume(asked, lambda _: None, stop)
                 made = _create(client, recipe.trial(asked), name)
                 client.start(made)
-                etcdctl = Etcdctl(client, made, self.login)
+                etcdctl = Etcdctl(client, made, asked.login)
                 with login_of_its_time():
                     _await_writes(client, made, etcdctl, stop)
                     return _asked(etcdctl, revision)

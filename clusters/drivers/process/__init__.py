@@ -31,7 +31,6 @@ from clusters.core.observed import (
 from clusters.core.releases import Version
 from clusters.core.text import say
 from clusters.disk import free_disk_space, refusals_told
-from clusters.drivers.asking import Asking
 from clusters.drivers.base import (
     STOP_SECONDS,
     Launch,
@@ -65,7 +64,6 @@ from clusters.drivers.restoring import (
     login_of_its_time,
     silent_trial,
 )
-from clusters.etcd.peers import await_peer_answer
 from clusters.etcd.wal import Position
 
 # Nothing named ETCD_ or LISTEN_: etcd refuses a variable that a flag shadows.
@@ -85,7 +83,7 @@ _FILES = "discovery"
 _OWNER = f"{LABEL}.installation"
 
 
-class ProcessDriver(Uncontained, Asking):
+class ProcessDriver(Uncontained):
     """A host whose members are processes of this machine, below one folder."""
 
     def __init__(
@@ -198,9 +196,6 @@ class ProcessDriver(Uncontained, Asking):
     def endpoint(self, name: str, published: str) -> str:  # noqa: ARG002
         return published
 
-    def await_peer_answer(self, name: str, published: str, seconds: float) -> bool:  # noqa: ARG002
-        return await_peer_answer(published, seconds)
-
     # What changes it
 
     def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
@@ -237,7 +232,7 @@ class ProcessDriver(Uncontained, Asking):
         with refusals_told(self._root), login_of_its_time(), member as endpoint:
             if not restoring.becomes_ready(endpoint, folder, stop):
                 raise silent_trial()
-            return restoring.told_by(endpoint, self.login, revision)
+            return restoring.told_by(endpoint, asked.login, revision)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(str(b.version) for b in restoring.with_tool(self._binaries()))

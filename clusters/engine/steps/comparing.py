@@ -8,7 +8,6 @@ from clusters.core.errors import Unavailable
 from clusters.core.snapshots import Copy
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.engine.job import Tools
-from clusters.engine.steps.health import endpoint_of
 from clusters.etcd.snapshots import Hashed
 
 # A member that follows may be a moment behind; so may its compaction.
@@ -55,9 +54,7 @@ def compared(
 
 
 def _hash(spec: ClusterSpec, tools: Tools, name: str, revision: int) -> Hashed | None:
-    member = spec.member(name)
-    driver = tools.drivers[member.host]
     try:
-        return driver.snapshots(endpoint_of(spec, driver, member)).hashed(revision)
+        return tools.etcd(spec).snapshots(name).hashed(revision)
     except Unavailable:
         return None

@@ -1,7 +1,6 @@
 """Wait until a cluster has formed, according to every member."""
 
 from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -20,21 +19,18 @@ from clusters.core.observed import InstanceSeen, MemberReport, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.releases import Version
-from clusters.core.spec import PEER_PORT, ClusterSpec, MemberSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.core.writes import write_failed
-from clusters.drivers.base import Driver
 from clusters.engine.belonging import serves_here
 from clusters.engine.job import Job, Tools
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.members import exited
-from clusters.etcd.open_doors import ask_peer_port
 
 PROBE_TIMEOUT = 1.0
 # For a second probe, before a missing answer fails an operation.
 PATIENT_TIMEOUT = 5.0
-PEER_SECONDS = 0.5
 _ETCD_ERRORS = range(1, 126)
 _DOWN = (RunState.EXITED, RunState.RESTARTING)
 WAITS_FOR_QUORUM = (StepKind.AWAIT_HEALTH, StepKind.AWAIT_MEMBER)
@@ -82,7 +78,7 @@ class AwaitMember(Handler):
     """One member that came back answers a linearizable read again."""
 
     def look(self, job: Job) -> Gathering:
-        report = _probe(job.spec, job.tools, job.member, PROBE_TIMEOUT)
+        report = job.etcd.probe(job.member.name, PROBE_TIMEOUT)
         # While a stranger has its port, it is the member itself that has ended.
         is_there = report.reachable and not report.serves
         is_there = is_there or serves_here(job.spec, job.member, report)
@@ -124,9 +120,7 @@ def probe_members(
     spec: ClusterSpec, tools: Tools, seconds: float = PROBE_TIMEOUT
 ) -> dict[str, MemberReport]:
     """Ask every voter at once, each with a short deadline."""
-    with ThreadPoolExecutor(max_workers=max(len(spec.peers), 1)) as threads:
-        answers = threads.map(lambda m: _probe(spec, tools, m, seconds), spec.peers)
-        return dict(zip((m.name for m in spec.peers), answers, strict=True))
+    return tools.etcd(spec).probe_all([m.name for m in spec.peers], seconds)
 
 
 def probe_patiently(
@@ -140,42 +134,6 @@ def probe_patiently(
     if any(map(is_usable, reports.values())):
         return reports
     return probe_members(job.spec, job.tools, PATIENT_TIMEOUT)
-
-
-def _probe(
-    spec: ClusterSpec, tools: Tools, member: MemberSpec, seconds: float
-) -> MemberReport:
-    driver = tools.drivers[member.host]
-    endpoint = endpoint_of(spec, driver, member)
-    said = driver.probe(endpoint, seconds)
-    if not said.wants_login or said.cluster_id:
-        return said
-    # The member still tells its peers its ID and its member list.
-    peer = _peer_endpoint(spec, member, endpoint)
-    cluster, members = ask_peer_port(peer, PEER_SECONDS)
-    if said.member_id not in {listed.id for listed in members}:
-        return said  # somebody else's peer port
-    return replace(said, cluster_id=cluster, members=members)
-
-
-def _peer_endpoint(spec: ClusterSpec, member: MemberSpec, endpoint: str) -> str:
-    """Beside the client port, where that is: published, or inside the network."""
-    if endpoint == spec.endpoint(member):
-        return spec.peer_endpoint(member)
-    return f"{endpoint.rpartition(':')[0]}:{PEER_PORT}"
-
-
-def endpoint_of(spec: ClusterSpec, driver: Driver, member: MemberSpec) -> str:
-    """Where a member is asked; while its engine is away, where it is published.
-
-    Members serve on without their engine, and one engine does not keep the panel from
-    looking at what is on the others.
-    """
-    published = spec.endpoint(member)
-    try:
-        return driver.endpoint(spec.instance(member), published)
-    except BackendError:
-        return published
 
 
 def _instance(job: Job, member: MemberSpec) -> InstanceSeen | None:

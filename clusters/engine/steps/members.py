@@ -223,8 +223,7 @@ def _await_lead(job: Job) -> None:
     spec, member = job.spec, job.member
     is_first = spec.bootstrap not in BY_REGISTRY and member == spec.asked_first
     if is_first and spec.size > 1 and not job.formed:
-        published = spec.peer_endpoint(member)
-        job.driver.await_peer_answer(job.instance, published, LEAD_SECONDS)
+        job.etcd.await_peer_answer(member.name, LEAD_SECONDS)
 
 
 def _host_of(job: Job, seen: InstanceSeen) -> str:

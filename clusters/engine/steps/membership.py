@@ -14,7 +14,6 @@ from clusters.engine.steps.base import Handler
 from clusters.engine.steps.health import (
     PATIENT_TIMEOUT,
     PROBE_TIMEOUT,
-    endpoint_of,
     probe_members,
 )
 from clusters.engine.steps.members import exited, missing
@@ -134,11 +133,10 @@ class PromoteMember(Handler):
     """The learner has caught up, and votes from now on."""
 
     def look(self, job: Job) -> Learner:
-        published = job.spec.peer_endpoint(job.member)
         return Learner(
             listed=ask_voter(job),
             instance=job.driver.find_instance(job.instance),
-            answers=job.driver.await_peer_answer(job.instance, published, PEER_SECONDS),
+            answers=job.etcd.await_peer_answer(job.member.name, PEER_SECONDS),
         )
 
     def judge(self, job: Job, seen: Learner) -> Outcome | None:
@@ -188,8 +186,7 @@ def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
         )
     leads = [name for name, said in serving.items() if said.leader_id == said.member_id]
     voter = job.spec.member(leads[0] if leads else next(iter(serving)))
-    driver = job.tools.drivers[voter.host]
-    calls = driver.membership(endpoint_of(job.spec, driver, voter))
+    calls = job.etcd.membership(voter.name)
     return Listed(
         calls=calls,
         members=calls.listed(),

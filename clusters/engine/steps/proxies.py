@@ -20,9 +20,7 @@ class AwaitProxy(StartMember):
     def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
             return exited(job, job.instance, seen)
-        published = job.spec.endpoint(job.member)
-        endpoint = job.driver.endpoint(job.instance, published)
-        match job.driver.probe_proxy(endpoint, PROBE_SECONDS):
+        match job.etcd.probe_proxy(job.member.name, PROBE_SECONDS):
             case True:
                 return Done(message=say("{name} is a proxy", name=job.member.name))
             case False:

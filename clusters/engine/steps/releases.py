@@ -10,7 +10,6 @@ from clusters.core.text import Text, say
 from clusters.core.upgrades import LOWEST_GOAL
 from clusters.engine.job import Job, Tools
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import endpoint_of
 from clusters.etcd.maintenance import Maintenance
 
 POLL_SECONDS = 0.5
@@ -75,19 +74,13 @@ def _may_hold_back(spec: ClusterSpec, *, works: bool) -> bool:
 
 def told_releases(spec: ClusterSpec, tools: Tools) -> dict[str, Releases]:
     """What each member that takes part says; Unavailable while one is silent."""
-    return {
-        member.name: tools.drivers[member.host]
-        .maintenance(endpoint_of(spec, tools.drivers[member.host], member))
-        .releases()
-        for member in spec.peers
-    }
+    etcd = tools.etcd(spec)
+    return {m.name: etcd.maintenance(m.name).releases() for m in spec.peers}
 
 
 def any_member(spec: ClusterSpec, tools: Tools) -> Maintenance:
     """One that passes on to the others what it is told."""
-    member = spec.voters[0]
-    driver = tools.drivers[member.host]
-    return driver.maintenance(endpoint_of(spec, driver, member))
+    return tools.etcd(spec).maintenance(spec.voters[0].name)
 
 
 def _later(why: Text) -> NotYet:

@@ -175,6 +175,7 @@ def _restoring(
         version=job.spec.version,
         flags=flags,
         image=ensure_etcdutl(job, job.step.host),
+        login=job.tools.login,
     )
 
 

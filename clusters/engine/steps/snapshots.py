@@ -20,7 +20,7 @@ from clusters.engine.belonging import without_strangers
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.comparing import compared, hashes
-from clusters.engine.steps.health import endpoint_of, probe_patiently
+from clusters.engine.steps.health import probe_patiently
 from clusters.engine.steps.logins import UNANSWERED, shut_out
 from clusters.etcd.snapshots import Hashed, Snapshots
 from clusters.models import Cluster, Operation
@@ -140,8 +140,7 @@ def _described(job: Job, seen: Sight, source: MemberSpec, calls: Snapshots) -> M
 
 def _copy(job: Job, seen: Sight, source: MemberSpec) -> None:
     """Write down what the member sends, and what all members hold at that time."""
-    driver = job.tools.drivers[source.host]
-    calls = driver.snapshots(endpoint_of(job.spec, driver, source))
+    calls = job.etcd.snapshots(source.name)
     described = _described(job, seen, source, calls)
     there = [m.name for m in job.spec.voters if seen.reports[m.name].reachable]
     total = seen.reports[source.name].db_size

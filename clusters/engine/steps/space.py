@@ -9,7 +9,7 @@ from clusters.core.sizes import in_unit, unit
 from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import endpoint_of, probe_patiently
+from clusters.engine.steps.health import probe_patiently
 from clusters.etcd.maintenance import Maintenance
 
 # Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
@@ -36,11 +36,8 @@ class Compact(Handler):
         serving = [m for m in job.spec.voters if reports[m.name].serves]
         if not serving:
             return None
-        driver = job.tools.drivers[serving[0].host]
-        endpoint = endpoint_of(job.spec, driver, serving[0])
-        calls = driver.maintenance(endpoint)
         return Asked(
-            calls=calls,
+            calls=job.etcd.maintenance(serving[0].name),
             revision=max(reports[member.name].revision for member in serving),
         )
 
@@ -73,8 +70,7 @@ class Defragment(Handler):
     """
 
     def look(self, job: Job) -> Database:
-        endpoint = endpoint_of(job.spec, job.driver, job.member)
-        report = job.driver.probe(endpoint, PROBE_SECONDS)
+        report = job.etcd.probe(job.member.name, PROBE_SECONDS)
         try:
             free = job.driver.free_bytes(job.volume)
         except BackendError:  # members keep serving while their engine is down
@@ -103,7 +99,7 @@ class Defragment(Handler):
 
     def act(self, job: Job, seen: Database) -> None:
         try:
-            job.driver.maintenance(seen.report.endpoint).defragment()
+            job.etcd.maintenance(job.member.name).defragment()
         except BackendError as error:
             if "no space left on device" in str(error):
                 raise _disk_filled(job) from error

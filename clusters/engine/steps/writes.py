@@ -49,7 +49,7 @@ class ClearAlarms(Handler):
         if member is None:
             text = say("No member of {name} serves.", name=job.spec.name)
             raise Unavailable(text, code="no_quorum")
-        calls = job.tools.drivers[member.host].maintenance(probed[member.name].endpoint)
+        calls = job.etcd.maintenance(member.name)
         try:
             alarms = calls.alarms()
         except BackendError as error:
@@ -131,10 +131,7 @@ def _hashes_match(job: Job, reports: Reports) -> bool:
     if not all(reports[member.name].serves for member in job.spec.voters):
         return False
     try:
-        hashes = {
-            job.tools.drivers[m.host].snapshots(reports[m.name].endpoint).hashed(0)
-            for m in job.spec.voters
-        }
+        hashes = {job.etcd.snapshots(m.name).hashed(0) for m in job.spec.voters}
     except BackendError as error:
         if error.code not in _NOT_AUTHORIZED:
             raise

@@ -68,7 +68,7 @@ def run(world, request):
     )
     world.run(launch)
     endpoint = spec.endpoint(member)
-    await_true(lambda: world.driver.probe(endpoint, 1.0).linearizable, SECONDS)
+    await_true(lambda: world.etcd.probe(endpoint, 1.0).linearizable, SECONDS)
 
 
 def compose(world, folder, *arguments):

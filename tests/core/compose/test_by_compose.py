@@ -166,5 +166,5 @@ def store(world, version, *flags):
     )
     world.run(launch)
     address = f"127.0.0.1:{ports[0]}"
-    await_true(lambda: world.driver.probe(address, 1.0).linearizable, SECONDS)
+    await_true(lambda: world.etcd.probe(address, 1.0).linearizable, SECONDS)
     return ports[0]

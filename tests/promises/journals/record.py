@@ -11,9 +11,9 @@ from datetime import timedelta
 import pytest
 
 from clusters import actions, queries
-from clusters.drivers.memory import PretendedMembership
 from clusters.engine import failpoints, run, sweep
 from clusters.engine.runner import StepRunner
+from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import Kind
 from tests.engine.conftest import ASKER

@@ -1,0 +1,128 @@
+"""The connection to the members of one etcd cluster, independent of their hosts."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+
+from clusters.core.etcd.access import Endpoint, MemberAccess, Trust
+from clusters.core.login import Login
+from clusters.core.observed import MemberReport
+from clusters.etcd import peers
+from clusters.etcd.certificates import system_roots
+from clusters.etcd.client import probe
+from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
+from clusters.etcd.membership import EtcdMembership, Membership
+from clusters.etcd.open_doors import ask_peer_port
+from clusters.etcd.snapshots import EtcdSnapshots, Snapshots
+
+_LOGIN_SECONDS = 5.0
+_PEER_SECONDS = 0.5
+
+
+class Connection(ABC):
+    """Calls to the members of one cluster, each addressed by its name.
+
+    `access` returns a member's endpoints and credentials. It is called on each use,
+    because a worker in a container dials members by name once it is on their network.
+    """
+
+    def __init__(self, access: Callable[[str], MemberAccess]) -> None:
+        self.access = access
+
+    def probe_all(
+        self, members: Sequence[str], timeout: float
+    ) -> dict[str, MemberReport]:
+        """Probe the members concurrently, each with its own timeout."""
+        with ThreadPoolExecutor(max_workers=max(len(members), 1)) as threads:
+            reports = threads.map(lambda member: self.probe(member, timeout), members)
+            return dict(zip(members, reports, strict=True))
+
+    @abstractmethod
+    def probe(self, member: str, timeout: float) -> MemberReport:
+        """Return the member's status and member list; never raise."""
+
+    @abstractmethod
+    def probe_proxy(self, member: str, timeout: float) -> bool | None:
+        """Return True for a v2 proxy, False for a member and None for no response."""
+
+    @abstractmethod
+    def await_peer_answer(self, member: str, seconds: float) -> bool:
+        """Return whether the member's peer port responds in time; never raise."""
+
+    @abstractmethod
+    def try_login(self, member: str, login: Login) -> None:
+        """Raise BackendError unless etcd accepts the user and it has the root role."""
+
+    @abstractmethod
+    def membership(self, member: str) -> Membership:
+        """Return a client that changes the member list through this member."""
+
+    @abstractmethod
+    def maintenance(self, member: str) -> Maintenance:
+        """Return a client for compaction, defragmentation, alarms and downgrades."""
+
+    @abstractmethod
+    def snapshots(self, member: str) -> Snapshots:
+        """Return a client that streams and hashes the member's database."""
+
+
+class EtcdConnection(Connection):
+    """A connection to real members, over gRPC and HTTP."""
+
+    def probe(self, member: str, timeout: float) -> MemberReport:
+        access = self.access(member)
+        address, login, trust = _client_arguments(access)
+        report = probe(address, timeout, login, trust)
+        if report.wants_login and not report.cluster_id:
+            return _with_member_list(report, access)
+        return report
+
+    def probe_proxy(self, member: str, timeout: float) -> bool | None:
+        address, _, trust = _client_arguments(self.access(member))
+        return peers.probe_proxy(address, timeout, trust)
+
+    def await_peer_answer(self, member: str, seconds: float) -> bool:
+        access = self.access(member)
+        return access.peer is not None and peers.await_peer_answer(
+            access.peer.address, seconds, _trust(access, access.peer)
+        )
+
+    def try_login(self, member: str, login: Login) -> None:
+        from clusters.etcd.entrance import try_login
+
+        address, _, trust = _client_arguments(self.access(member))
+        try_login(address, login, _LOGIN_SECONDS, trust)
+
+    def membership(self, member: str) -> Membership:
+        return EtcdMembership(*_client_arguments(self.access(member)))
+
+    def maintenance(self, member: str) -> Maintenance:
+        return EtcdMaintenance(*_client_arguments(self.access(member)))
+
+    def snapshots(self, member: str) -> Snapshots:
+        return EtcdSnapshots(*_client_arguments(self.access(member)))
+
+
+def _client_arguments(access: MemberAccess) -> tuple[str, Login | None, Trust | None]:
+    client = access.client
+    return client.address, access.credentials.login, _trust(access, client)
+
+
+def _trust(access: MemberAccess, endpoint: Endpoint) -> Trust | None:
+    """Return the TLS settings for an https endpoint, and None for an http one."""
+    if endpoint.scheme == "http":
+        return None
+    trust = access.credentials.trust or Trust(roots="")
+    return trust if trust.roots else replace(trust, roots=system_roots())
+
+
+def _with_member_list(report: MemberReport, access: MemberAccess) -> MemberReport:
+    """Add the cluster ID and member list from the peer port, which needs no login."""
+    if access.peer is None:
+        return report
+    trust = _trust(access, access.peer)
+    cluster_id, members = ask_peer_port(access.peer.address, _PEER_SECONDS, trust)
+    if report.member_id not in {listed.id for listed in members}:
+        return report  # the peer port belongs to another cluster
+    return replace(report, cluster_id=cluster_id, members=members)

@@ -1,0 +1,174 @@
+"""A connection to the fake members of a memory host, for tests."""
+
+import hashlib
+from collections.abc import Callable, Generator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from clusters.core.errors import BackendError
+from clusters.core.etcd.access import MemberAccess
+from clusters.core.login import Login
+from clusters.core.observed import ListedMember, MemberReport, Releases
+from clusters.core.writes import NOSPACE, Alarm
+from clusters.etcd.connection import Connection
+from clusters.etcd.logins import REFUSED
+from clusters.etcd.maintenance import Maintenance
+from clusters.etcd.membership import Membership
+from clusters.etcd.pretended import ask
+from clusters.etcd.snapshots import Hashed, Snapshots
+
+
+class FakeConnection(Connection):
+    """Sends each call to the fake server at `socket_of(member)`."""
+
+    def __init__(
+        self, access: Callable[[str], MemberAccess], socket_of: Callable[[str], str]
+    ) -> None:
+        super().__init__(access)
+        self._socket_of = socket_of
+
+    def probe(self, member: str, timeout: float) -> MemberReport:
+        access = self.access(member)
+        address, login = access.client.address, access.credentials.login
+        try:
+            report = _report(ask(self._socket_of(member), "probe", address, timeout))
+        except BackendError as error:
+            return MemberReport(
+                endpoint=address, reachable=False, error=str(error.text)
+            )
+        if not report.wants_login or login is None:
+            return report
+        try:
+            self.try_login(member, login)
+        except BackendError as error:
+            return replace(report, is_login_refused=error.code == REFUSED)
+        return replace(report, is_let_in=True)
+
+    def probe_proxy(self, member: str, timeout: float) -> bool | None:
+        socket_path, address = self._target(member)
+        try:
+            is_proxy: bool | None = ask(socket_path, "probe_proxy", address, timeout)
+        except BackendError:
+            return None
+        return is_proxy
+
+    def await_peer_answer(self, member: str, seconds: float) -> bool:  # noqa: ARG002
+        """Return True: fake members have no peer traffic to wait for."""
+        return True
+
+    def try_login(self, member: str, login: Login) -> None:
+        socket_path, address = self._target(member)
+        ask(socket_path, "member_login", login.user, login.password, address)
+
+    def membership(self, member: str) -> Membership:
+        return PretendedMembership(*self._target(member))
+
+    def maintenance(self, member: str) -> Maintenance:
+        return PretendedMaintenance(*self._target(member))
+
+    def snapshots(self, member: str) -> Snapshots:
+        return PretendedSnapshots(*self._target(member))
+
+    def _target(self, member: str) -> tuple[str, str]:
+        return self._socket_of(member), self.access(member).client.address
+
+
+class PretendedMembership:
+    """The member list of a pretended cluster."""
+
+    def __init__(self, socket_path: str, endpoint: str) -> None:
+        self._socket_path = socket_path
+        self._endpoint = endpoint
+
+    def listed(self) -> tuple[ListedMember, ...]:
+        return tuple(map(_listed, self._ask("member_list")))
+
+    def remove(self, member_id: int) -> None:
+        self._ask("member_remove", member_id)
+
+    def add_learner(self, peer_url: str) -> None:
+        self._ask("member_add", peer_url)
+
+    def promote(self, member_id: int) -> None:
+        self._ask("member_promote", member_id)
+
+    def move_leader(self, member_id: int) -> None:
+        self._ask("move_leader", member_id)
+
+    def alarmed(self) -> frozenset[int]:
+        return frozenset(self._ask("member_alarms"))
+
+    def disarm(self, member_id: int) -> None:
+        self._ask("disarm", member_id)
+
+    def _ask(self, verb: str, *args: Any) -> Any:
+        return ask(self._socket_path, verb, *args, self._endpoint)
+
+
+class PretendedMaintenance:
+    """The database of a pretended member."""
+
+    def __init__(self, socket_path: str, endpoint: str) -> None:
+        self._socket_path = socket_path
+        self._endpoint = endpoint
+
+    def compact(self, revision: int) -> None:
+        try:
+            self._ask("member_compact", revision)
+        except BackendError as error:
+            if error.code != "compacted":
+                raise
+
+    def defragment(self) -> None:
+        self._ask("member_defragment")
+
+    def alarms(self) -> frozenset[Alarm]:
+        return frozenset(Alarm(NOSPACE, i) for i in self._ask("member_alarms"))
+
+    def disarm(self, alarm: Alarm) -> None:
+        self._ask("disarm", alarm.member_id)
+
+    def test_write(self) -> None:
+        self._ask("member_test_write")
+
+    def releases(self) -> Releases:
+        return Releases(**self._ask("member_releases"))
+
+    def downgrade(self, line: str) -> None:
+        self._ask("member_downgrade", line)
+
+    def cancel_downgrade(self) -> None:
+        self._ask("member_downgrade", "")
+
+    def _ask(self, verb: str, *args: Any) -> Any:
+        return ask(self._socket_path, verb, *args, self._endpoint)
+
+
+class PretendedSnapshots:
+    """The database of a pretended member, which is small."""
+
+    def __init__(self, socket_path: str, endpoint: str) -> None:
+        self._socket_path = socket_path
+        self._endpoint = endpoint
+
+    def hashed(self, revision: int) -> Hashed:
+        return Hashed(**ask(self._socket_path, "member_hash", revision, self._endpoint))
+
+    def keys(self, revision: int) -> int:
+        return int(ask(self._socket_path, "member_keys", revision, self._endpoint))
+
+    def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:  # noqa: ARG002 (it is quick)
+        whole = bytes.fromhex(ask(self._socket_path, "member_copy", self._endpoint))
+        yield whole
+        yield hashlib.sha256(whole).digest()
+
+
+def _report(said: Mapping[str, Any]) -> MemberReport:
+    members = tuple(map(_listed, said.get("members", ())))
+    alarms = tuple(said.get("alarms", ()))
+    return MemberReport(**{**said, "members": members, "alarms": alarms})
+
+
+def _listed(member: Mapping[str, Any]) -> ListedMember:
+    urls = {name: tuple(member[name]) for name in ("peer_urls", "client_urls")}
+    return ListedMember(**{**member, **urls})
