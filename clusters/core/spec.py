@@ -5,6 +5,12 @@ from dataclasses import asdict, dataclass, field
 from enum import StrEnum
 from typing import Any, Self
 
+from clusters.core.capabilities import (
+    DOCKER_HOST,
+    MEMORY_HOST,
+    PROCESS_HOST,
+    HostCapabilities,
+)
 from clusters.core.etcd.access import Endpoint
 from clusters.core.identity import cluster_id, member_id
 from clusters.core.labels import spec_hash
@@ -24,6 +30,17 @@ class HostKind(StrEnum):
     MEMORY = "memory"
     PROCESS = "process"
     DOCKER = "docker"
+
+    @property
+    def capabilities(self) -> HostCapabilities:
+        """Return this kind's capabilities; mypy rejects a kind that has none."""
+        match self:
+            case HostKind.MEMORY:
+                return MEMORY_HOST
+            case HostKind.PROCESS:
+                return PROCESS_HOST
+            case HostKind.DOCKER:
+                return DOCKER_HOST
 
 
 class BootstrapMode(StrEnum):
@@ -182,8 +199,12 @@ class ClusterSpec:
         return tuple(m for m in self.members if m.role == Role.PROXY)
 
     @property
+    def capabilities(self) -> HostCapabilities:
+        return HostKind(self.host_kind).capabilities
+
+    @property
     def in_containers(self) -> bool:
-        return self.host_kind != HostKind.PROCESS
+        return self.capabilities.containers
 
     @property
     def hosts(self) -> tuple[str, ...]:
@@ -227,16 +248,16 @@ class ClusterSpec:
         """The name by which the other members reach it."""
         if self.bootstrap == BootstrapMode.DNS_SRV:
             return f"{member.name}.{self.ticket.domain}"
-        return member.name if self.in_containers else self.dial_address(member)
+        return member.name if self.capabilities.networks else self.dial_address(member)
 
     def peer_url(self, member: MemberSpec) -> str:
         """Where the other members reach it."""
-        port = PEER_PORT if self.in_containers else member.peer_port
+        port = PEER_PORT if self.capabilities.networks else member.peer_port
         return Endpoint(host=self.host_name(member), port=port).url
 
     def client_url(self, member: MemberSpec) -> str:
         """What the member advertises to clients."""
-        port = CLIENT_PORT if self.in_containers else member.client_port
+        port = CLIENT_PORT if self.capabilities.networks else member.client_port
         return Endpoint(host=self.host_name(member), port=port).url
 
     def published_client(self, member: MemberSpec) -> Endpoint:

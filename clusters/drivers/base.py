@@ -1,4 +1,4 @@
-"""The interface of all drivers.
+"""Driver protocols: `Driver` for every host, and one for each optional capability.
 
 `find_*` only read, except that they finish a removal whose worker was killed. Every
 other method is one call to the host; the engine observes before and after it. Methods
@@ -9,8 +9,9 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
+from clusters.core.errors import BackendError
 from clusters.core.instance_config import InstanceConfig
 from clusters.core.login import Login
 from clusters.core.observed import (
@@ -20,6 +21,7 @@ from clusters.core.observed import (
     ObjectSeen,
     VolumeSeen,
 )
+from clusters.core.text import say
 from clusters.etcd.wal import Position
 
 Progress = Callable[[Mapping[str, int | str]], None]
@@ -145,18 +147,56 @@ class Rescued:
     told: Restored | None = None
 
 
-class Driver(Protocol):
-    """A host on which members run."""
+class HostDriver(Protocol):
+    """The state of a host and of its ports."""
 
     def facts(self) -> HostFacts:
         """Whether the host can be used; never raises."""
         ...
 
+    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
+        """Those of the ports that cannot be bound, each with who has it if known."""
+        ...
+
+
+class ReleaseDriver(Protocol):
+    """etcd releases on a host: container images or installed binaries."""
+
     def find_image(self, reference: str) -> ImageSeen | None: ...
 
-    def find_network(self, name: str) -> ObjectSeen | None: ...
+    def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
+        """Fetch an image. Ends early, without error, when `stop()` is true."""
+        ...
+
+    def etcdutl_versions(self) -> tuple[str, ...]:
+        """The versions of etcdutl that the host can run without a download."""
+        ...
+
+
+class VolumeDriver(Protocol):
+    """Data volumes of members."""
 
     def find_volume(self, name: str) -> VolumeSeen | None: ...
+
+    def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
+        """Every volume that it made there."""
+        ...
+
+    def create_volume(self, name: str, labels: Mapping[str, str]) -> None: ...
+
+    def remove_volume(self, name: str) -> None: ...
+
+    def free_bytes(self, volume: str) -> int | None:
+        """Free space on the disk of a volume; None if the panel cannot see it."""
+        ...
+
+    def data_dir(self, volume: str) -> str:
+        """The path of the data as the member sees it."""
+        ...
+
+
+class InstanceDriver(Protocol):
+    """Containers or processes that run members."""
 
     def find_instance(self, name: str) -> InstanceSeen | None: ...
 
@@ -164,24 +204,80 @@ class Driver(Protocol):
         """Every instance that this installation of the panel made on the host."""
         ...
 
-    def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
-        """Every volume that it made there."""
+    def create_instance(self, launch: Launch) -> None: ...
+
+    def start_instance(self, instance_id: str) -> None: ...
+
+    def stop_instance(self, instance_id: str) -> None:
+        """End a member in good order: a leader hands its office over before. Nothing
+        starts it again but `start_instance`."""
         ...
+
+    def remove_instance(self, instance_id: str) -> None: ...
+
+    def instance_config(self, instance_id: str) -> InstanceConfig:
+        """The settings that a member was created with; it need not run."""
+        ...
+
+    def holds_data(self, instance_id: str) -> bool:
+        """Whether a member's etcd has written its data before; it need not run."""
+        ...
+
+    def files_dir(self, name: str) -> str:
+        """Where an instance finds the files that were put for it."""
+        ...
+
+    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
+        """Give a member files (by bare names) that it alone may read, such as keys."""
+        ...
+
+    def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
+        """The last lines a member wrote; empty when there are none."""
+        ...
+
+
+class RestoreDriver(Protocol):
+    """Snapshot restores and offline access to a member's data."""
+
+    def restore_volume(self, asked: Restoring, progress: Progress, stop: Stop) -> None:
+        """Make a volume with what a snapshot holds. One that a worker has left half
+        made is made anew."""
+        ...
+
+    def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
+        """Restore a snapshot into a place that goes again, start a member there whom
+        nobody else can reach, and ask it what it holds."""
+        ...
+
+    def wal_position(self, asked: Rescuing) -> Position | None:
+        """The last WAL entry in an existing volume; None if it has no WAL."""
+        ...
+
+    def rescued(
+        self, asked: Rescuing, scratch: Path, stop: Stop
+    ) -> AbstractContextManager[Rescued]:
+        """Apply a stopped member's WAL in a temporary copy of its volume.
+
+        Needs neither a quorum nor credentials. A remote database is downloaded to the
+        file `scratch`, which the caller deletes.
+        """
+        ...
+
+
+class Driver(
+    HostDriver, ReleaseDriver, VolumeDriver, InstanceDriver, RestoreDriver, Protocol
+):
+    """The methods that every kind of host has."""
+
+
+@runtime_checkable
+class NetworkDriver(Protocol):
+    """Virtual networks, on hosts with the `networks` capability."""
+
+    def find_network(self, name: str) -> ObjectSeen | None: ...
 
     def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
         """Every network that it made there."""
-        ...
-
-    def names_on_network(self, network: str) -> Mapping[str, str]:
-        """Names and aliases taken on a network, each with the container that has it."""
-        ...
-
-    def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        """Those of the ports that cannot be bound, each with who has it if known."""
-        ...
-
-    def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
-        """Fetch an image. Ends early, without error, when `stop()` is true."""
         ...
 
     def create_network(
@@ -198,6 +294,10 @@ class Driver(Protocol):
 
     def network_subnet(self, name: str) -> str:
         """The IPv4 subnet of a network; empty when it is not there or has none."""
+        ...
+
+    def names_on_network(self, network: str) -> Mapping[str, str]:
+        """Names and aliases taken on a network, each with the container that has it."""
         ...
 
     def address_of(self, network: str, name: str) -> str:
@@ -220,55 +320,14 @@ class Driver(Protocol):
 
     def leave_network(self, network: str) -> None: ...
 
-    def create_volume(self, name: str, labels: Mapping[str, str]) -> None: ...
-
-    def remove_volume(self, name: str) -> None: ...
-
-    def restore_volume(self, asked: Restoring, progress: Progress, stop: Stop) -> None:
-        """Make a volume with what a snapshot holds. One that a worker has left half
-        made is made anew."""
+    def endpoint(self, name: str, published: str) -> str:
+        """HOST:PORT at which the panel reaches a member's client port."""
         ...
 
-    def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
-        """Restore a snapshot into a place that goes again, start a member there whom
-        nobody else can reach, and ask it what it holds."""
-        ...
 
-    def etcdutl_versions(self) -> tuple[str, ...]:
-        """The versions of etcdutl that the host can run without a download."""
-        ...
-
-    def wal_position(self, asked: Rescuing) -> Position | None:
-        """The last WAL entry in an existing volume; None if it has no WAL."""
-        ...
-
-    def rescued(
-        self, asked: Rescuing, scratch: Path, stop: Stop
-    ) -> AbstractContextManager[Rescued]:
-        """Apply a stopped member's WAL in a temporary copy of its volume.
-
-        Needs neither a quorum nor credentials. A remote database is downloaded to the
-        file `scratch`, which the caller deletes.
-        """
-        ...
-
-    def free_bytes(self, volume: str) -> int | None:
-        """Free space on the disk of a volume; None if the panel cannot see it."""
-        ...
-
-    def data_dir(self, volume: str) -> str:
-        """The path of the data as the member sees it."""
-        ...
-
-    def create_instance(self, launch: Launch) -> None: ...
-
-    def files_dir(self, name: str) -> str:
-        """Where an instance finds the files that were put for it."""
-        ...
-
-    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        """Give a member files (by bare names) that it alone may read, such as keys."""
-        ...
+@runtime_checkable
+class ServiceDriver(Protocol):
+    """DNS server containers, on hosts with the `containers` capability."""
 
     def create_service(self, service: Service) -> None:
         """Make the container; its files are put whenever it is started."""
@@ -283,31 +342,39 @@ class Driver(Protocol):
         not run, or is out of reach."""
         ...
 
-    def instance_config(self, instance_id: str) -> InstanceConfig:
-        """The settings that a member was created with; it need not run."""
-        ...
 
-    def holds_data(self, instance_id: str) -> bool:
-        """Whether a member's etcd has written its data before; it need not run."""
-        ...
-
-    def start_instance(self, instance_id: str) -> None: ...
-
-    def remove_instance(self, instance_id: str) -> None: ...
-
-    def stop_instance(self, instance_id: str) -> None:
-        """End a member in good order: a leader hands its office over before. Nothing
-        starts it again but `start_instance`."""
-        ...
+@runtime_checkable
+class RestartDriver(Protocol):
+    """Restart policies, on hosts with the `restarts_members` capability."""
 
     def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
         """Let the host restart the member by itself from now on, or no more."""
         ...
 
-    def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
-        """The last lines a member wrote; empty when there are none."""
-        ...
 
-    def endpoint(self, name: str, published: str) -> str:
-        """HOST:PORT at which the panel reaches a member's client port."""
-        ...
+def networks_of(driver: Driver) -> NetworkDriver:
+    """Return the driver's network methods; raise BackendError if it has none."""
+    if not isinstance(driver, NetworkDriver):
+        raise _unsupported()
+    return driver
+
+
+def services_of(driver: Driver) -> ServiceDriver:
+    """Return the driver's service methods; raise BackendError if it has none."""
+    if not isinstance(driver, ServiceDriver):
+        raise _unsupported()
+    return driver
+
+
+def restarts_of(driver: Driver) -> RestartDriver:
+    """Return the driver's restart policy methods; raise BackendError if it has none."""
+    if not isinstance(driver, RestartDriver):
+        raise _unsupported()
+    return driver
+
+
+def _unsupported() -> BackendError:
+    return BackendError(
+        say("A process host has no images and no networks."),
+        code="unsupported_on_host",
+    )

@@ -57,7 +57,7 @@ def _volumes(
         if volume is None:
             continue
         instance = host.instances.get(spec.instance(member))
-        is_asked = spec.in_containers and member.role != Role.PROXY
+        is_asked = not spec.capabilities.readable_volumes and member.role != Role.PROXY
         if is_asked and instance is not None and instance.state != RunState.RUNNING:
             volume = _asked(volume, driver, instance.id)
         yield volume.name, volume

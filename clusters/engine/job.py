@@ -10,7 +10,7 @@ from clusters.core.observed import HostFacts, MemberReport, ObjectSeen
 from clusters.core.plan import Step
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.discovery.base import Discovery
-from clusters.drivers.base import Driver, Progress, Stop
+from clusters.drivers.base import Driver, NetworkDriver, Progress, Stop, networks_of
 from clusters.engine.meeting import Meeting
 from clusters.engine.shelf import Shelf
 from clusters.etcd.connection import Connection
@@ -65,6 +65,10 @@ class Job:
     @property
     def driver(self) -> Driver:
         return self.tools.drivers[self.step.host]
+
+    @property
+    def networks(self) -> NetworkDriver:
+        return networks_of(self.driver)
 
     @property
     def etcd(self) -> Connection:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, ClusterSpec, MemberSpec
-from clusters.drivers.base import Driver
+from clusters.drivers.base import Driver, networks_of
 
 
 def member_access(
@@ -19,8 +19,9 @@ def member_access(
     """
     client, peer = spec.published_client(member), spec.published_peer(member)
     address = client.address
-    with suppress(BackendError):
-        address = driver.endpoint(spec.instance(member), address)
+    if spec.capabilities.networks:
+        with suppress(BackendError):
+            address = networks_of(driver).endpoint(spec.instance(member), address)
     if address != client.address:
         host = address.rpartition(":")[0]
         client = replace(client, host=host, port=CLIENT_PORT)

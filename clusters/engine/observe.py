@@ -13,7 +13,7 @@ from clusters.core.observed import (
     ObservedHost,
 )
 from clusters.core.spec import ClusterSpec
-from clusters.drivers.base import Driver
+from clusters.drivers.base import Driver, networks_of
 from clusters.engine.job import Tools
 
 _Seen = TypeVar("_Seen")
@@ -55,22 +55,25 @@ def _look(
     driver, members = tools.drivers[host], spec.on(host)
     instances = _ask(threads, driver.find_instance, map(spec.instance, members))
     volumes = _ask(threads, driver.find_volume, map(spec.volume, members))
-    if not spec.in_containers:
+    reference = spec.version
+    if spec.capabilities.images:
+        reference = full_reference(spec.image, tools.repositories[host], spec.version)
+    if not spec.capabilities.networks:
         return ObservedHost(
             name=host,
             facts=HostFacts(usable=True),
-            image=driver.find_image(spec.version),
+            image=driver.find_image(reference),
             volumes=_found(volumes),
             instances=_found(instances),
         )
-    reference = full_reference(spec.image, tools.repositories[host], spec.version)
+    networks = networks_of(driver)
     image = threads.submit(driver.find_image, reference)
-    network = threads.submit(driver.find_network, spec.network_name)
+    network = threads.submit(networks.find_network, spec.network_name)
     has_dns = spec.has_own_dns
     dns = threads.submit(driver.find_instance, spec.dns_instance) if has_dns else None
     dns_images = threads.submit(_dns_images, driver, tools) if has_dns else None
     today, earlier = dns_images.result() if dns_images else (None, None)
-    inside = driver.is_inside(spec.network_name)
+    inside = networks.is_inside(spec.network_name)
     return ObservedHost(
         name=host,
         facts=HostFacts(usable=True),

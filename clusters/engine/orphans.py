@@ -19,7 +19,7 @@ from clusters.core.observed import (
     OrphanKind,
     RunState,
 )
-from clusters.drivers.base import Driver
+from clusters.drivers.base import Driver, NetworkDriver
 from clusters.models import Cluster, Host, Installation, Observation, Operation
 from clusters.models.clock import database_now
 from clusters.models.operation import ACTIVE
@@ -70,8 +70,9 @@ def _all_of(driver: Driver, mark: str) -> Iterator[tuple[OrphanKind, ObjectSeen]
         yield OrphanKind.INSTANCE, instance
     for volume in driver.find_volumes(mark):
         yield OrphanKind.VOLUME, volume
-    for network in driver.find_networks(mark):
-        yield OrphanKind.NETWORK, network
+    if isinstance(driver, NetworkDriver):
+        for network in driver.find_networks(mark):
+            yield OrphanKind.NETWORK, network
 
 
 def remove_safe(

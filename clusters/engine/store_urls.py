@@ -3,10 +3,10 @@
 from clusters.core.addresses import origin_of, read_url
 from clusters.core.meeting import Ticket
 from clusters.core.request import StoreOffer
-from clusters.drivers.base import Driver
+from clusters.drivers.base import NetworkDriver
 
 
-def panel_address(offer: StoreOffer, driver: Driver | None) -> str:
+def panel_address(offer: StoreOffer, driver: NetworkDriver | None) -> str:
     """The URL at which this process reaches a store of this panel.
 
     A panel inside a container dials containers by name, not by published ports.
@@ -18,7 +18,7 @@ def panel_address(offer: StoreOffer, driver: Driver | None) -> str:
     return f"http://{driver.endpoint(offer.name, published)}"
 
 
-def stranger_address(ticket: Ticket, network: str, driver: Driver | None) -> str:
+def stranger_address(ticket: Ticket, network: str, driver: NetworkDriver | None) -> str:
     """The same for a store that this panel does not know.
 
     Members dial it by the name of a container; the panel, by that container's address.

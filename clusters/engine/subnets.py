@@ -6,6 +6,7 @@ from clusters.core.meeting import DnsKind
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec
 from clusters.core.subnets import addresses_in, free_subnet
+from clusters.drivers.base import networks_of
 from clusters.engine.job import Tools
 from clusters.models import Cluster, Operation
 from clusters.models.operation import ACTIVE
@@ -19,7 +20,7 @@ def settle_subnet(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ClusterS
     """
     if spec.ticket.dns != DnsKind.MANAGED or _was_named(cluster):
         return spec
-    driver = tools.drivers[spec.hosts[0]]
+    driver = networks_of(tools.drivers[spec.hosts[0]])
     made = driver.find_network(spec.network_name)
     if made is not None and made.belongs_to(tools.installation, spec.name):
         return spec  # by an attempt before, with these addresses

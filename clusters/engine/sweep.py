@@ -146,7 +146,7 @@ def _to_bring_back(
     keep down what is started in between.
     """
     missing = {member.name for member in missing_members(spec, seen)}
-    if not spec.in_containers:
+    if not spec.capabilities.restarts_members:
         return missing
     lasts = Observation.objects.filter(
         member__cluster=cluster, since__lte=Now() - ENGINE_PATIENCE

@@ -33,6 +33,7 @@ from clusters.core.space import space_of
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.core.verdict import MemberNow, shared_host_note, verdict
+from clusters.drivers.base import networks_of
 from clusters.engine import left_behind, orphans, outdated, space_samples, wiring
 from clusters.engine.belonging import hear, known_id
 from clusters.engine.held_data import has_formed, with_data
@@ -235,7 +236,7 @@ def _rejoin(spec: ClusterSpec, tools: Tools, seen: ObservedCluster) -> None:
         ):
             continue
         try:
-            tools.drivers[host.name].join_network(spec.network_name)
+            networks_of(tools.drivers[host.name]).join_network(spec.network_name)
         except BackendError as error:
             log.warning(
                 "The panel could not join the network of %s: %s", spec.name, error

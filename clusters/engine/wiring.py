@@ -36,7 +36,7 @@ from clusters.discovery.registering import RegistryDiscovery
 from clusters.discovery.static import StaticDiscovery
 from clusters.discovery.v2 import V2Store
 from clusters.discovery.v3 import V3Store
-from clusters.drivers.base import Driver
+from clusters.drivers.base import Driver, NetworkDriver, networks_of
 from clusters.drivers.docker import DockerDriver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
@@ -156,7 +156,8 @@ def _meeting(spec: ClusterSpec, drivers: Mapping[str, Driver]) -> Meeting:
     # the store is told.
     access = store.access if store and not store.lost_key else OPEN_ACCESS
     pretended = spec.host_kind == HostKind.MEMORY
-    driver = drivers.get(spec.hosts[0])
+    first = drivers.get(spec.hosts[0])
+    driver = networks_of(first) if first and spec.capabilities.networks else None
 
     def open_store(ticket: Ticket) -> WritableRegistry:
         if store is not None and offer is not None:
@@ -189,12 +190,12 @@ def _discovery(
     return SrvDiscovery() if is_srv else StaticDiscovery()
 
 
-def _driver_of(offer: StoreOffer) -> Driver | None:
+def _driver_of(offer: StoreOffer) -> NetworkDriver | None:
     """The driver of a managed store in a container, whose name the panel may dial."""
-    if offer.host_kind in {None, HostKind.PROCESS}:
+    if offer.host_kind is None or not offer.host_kind.capabilities.networks:
         return None
     host = Host.objects.filter(name=offer.host).first()
-    return driver_for(host) if host else None
+    return networks_of(driver_for(host)) if host else None
 
 
 def _store(

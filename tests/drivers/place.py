@@ -58,7 +58,7 @@ class Place:
 
     @property
     def in_containers(self) -> bool:
-        return self.kind != HostKind.PROCESS
+        return self.kind.capabilities.containers
 
 
 @dataclass
@@ -177,6 +177,8 @@ class Site:
                 self.driver.remove_instance(seen.id)
         for member in self.spec.members:
             self.driver.remove_volume(self.spec.volume(member))
+        if not self.place.in_containers:
+            return
         network = self.driver.find_network(self.spec.network_name)
         if network is not None:
             self.driver.remove_network(network.id)
@@ -213,7 +215,9 @@ def by_address(address: str) -> MemberAccess:
 
 
 def address_in(site, number):
-    subnet = site.driver.network_subnet(site.spec.network_name) or "10.0.0.0/24"
+    subnet = "10.0.0.0/24"
+    if site.place.in_containers:
+        subnet = site.driver.network_subnet(site.spec.network_name) or subnet
     return subnet.replace(".0/24", f".{number}")
 
 

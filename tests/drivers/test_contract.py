@@ -10,6 +10,12 @@ from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
 from clusters.core.observed import RunState
 from clusters.core.spec import HostKind
+from clusters.drivers.base import (
+    NetworkDriver,
+    RestartDriver,
+    ServiceDriver,
+    networks_of,
+)
 from tests.drivers.place import INSTALLATION, by_address, on_a_kind_of_host, until
 from tests.ports import free_port
 
@@ -18,17 +24,25 @@ pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
 NOBODY = "f" * 64
 
 
+def test_optional_protocols_match_the_capabilities_of_the_host(place):
+    driver, can = place.open(), place.kind.capabilities
+    assert isinstance(driver, NetworkDriver) == can.networks
+    assert isinstance(driver, ServiceDriver) == can.containers
+    assert isinstance(driver, RestartDriver) == can.restarts_members
+
+
 def test_looking_for_what_is_not_there_finds_nothing(site, member):
     driver = site.driver
     assert driver.find_instance(site.spec.instance(member)) is None
     assert driver.find_volume(site.spec.volume(member)) is None
-    assert driver.find_network("t-nowhere-net") is None
     assert driver.find_image("quay.io/coreos/etcd:v0.0.1") is None
     assert driver.find_all("nobody") == ()
     assert driver.find_volumes("nobody") == ()
-    assert driver.find_networks("nobody") == ()
     assert driver.log_tail(site.spec.instance(member), 10) == ()
-    assert driver.names_on_network("t-nowhere-net") == {}
+    if site.place.in_containers:
+        assert driver.find_network("t-nowhere-net") is None
+        assert driver.find_networks("nobody") == ()
+        assert driver.names_on_network("t-nowhere-net") == {}
     ports = [member.client_port, member.peer_port]
     assert driver.busy_ports("127.0.0.1", ports) == {}
 
@@ -257,6 +271,9 @@ def test_all_volumes_and_networks_of_an_installation_are_listed(site_of):
         if seen.belongs_to(INSTALLATION, site.spec.name)
     }
     assert volumes == {site.spec.volume(member) for member in site.spec.members}
+    site.driver.remove_volume(f"{site.spec.name}-foreign")
+    if not site.place.in_containers:
+        return
     networks = {
         seen.name
         for seen in site.driver.find_networks(INSTALLATION)
@@ -264,7 +281,6 @@ def test_all_volumes_and_networks_of_an_installation_are_listed(site_of):
     }
     network = site.driver.find_network(site.spec.network_name)
     assert networks == ({network.name} if network else set())
-    site.driver.remove_volume(f"{site.spec.name}-foreign")
 
 
 def test_whether_a_member_has_written_data_is_seen_also_when_it_does_not_run(
@@ -282,22 +298,27 @@ def test_whether_a_member_has_written_data_is_seen_also_when_it_does_not_run(
 def test_a_member_may_be_told_to_restart_by_itself(site, member):
     site.make(member)
     site.start(member)
+    if not site.spec.capabilities.restarts_members:
+        assert not isinstance(site.driver, RestartDriver)
+        return
     site.driver.set_restart_policy(site.id_of(member))
     seen = site.driver.find_instance(site.spec.instance(member))
     assert seen.state == RunState.RUNNING
-    if site.place.in_containers:
-        assert seen.restart_policy == "unless-stopped"
+    assert seen.restart_policy == "unless-stopped"
 
 
 def test_a_stopped_member_stays_so_until_it_is_started(site, member):
     site.make(member)
     site.start(member)
-    site.driver.set_restart_policy(site.id_of(member))
+    has_policy = site.spec.capabilities.restarts_members
+    if has_policy:
+        site.driver.set_restart_policy(site.id_of(member))
     for _ in range(2):
         site.driver.stop_instance(site.id_of(member))
         seen = site.driver.find_instance(site.spec.instance(member))
         assert seen.state == RunState.EXITED
-    site.driver.set_restart_policy(site.id_of(member), restarts=False)
+    if has_policy:
+        site.driver.set_restart_policy(site.id_of(member), restarts=False)
     site.start(member)
     seen = site.driver.find_instance(site.spec.instance(member))
     assert seen.state == RunState.RUNNING
@@ -321,9 +342,8 @@ def test_a_network_is_seen_with_labels_and_the_names_on_it_until_it_is_removed(
     site, member
 ):
     if not site.place.in_containers:
-        assert site.driver.find_network(site.spec.network_name) is None
         with pytest.raises(BackendError) as refusal:
-            site.driver.create_network(site.spec.network_name, site.labels)
+            networks_of(site.driver)
         assert refusal.value.code == "unsupported_on_host"
         return
     network = site.driver.find_network(site.spec.network_name)

@@ -6,6 +6,7 @@ A host of processes has neither networks nor containers: there it owes a clear r
 import pytest
 
 from clusters.core.errors import BackendError
+from clusters.drivers.base import networks_of
 from clusters.etcd.peers import probe_proxy
 from tests.drivers.place import address_in, by_address, on_a_kind_of_host
 from tests.ports import free_port
@@ -41,22 +42,21 @@ def test_the_clock_of_a_host_is_compared_with_ours(site):
 
 def test_a_network_has_the_subnet_that_was_chosen(chosen):
     driver, name = chosen.driver, chosen.spec.network_name
-    assert driver.network_subnet("t-nowhere-net") == ""
     if not chosen.place.in_containers:
-        assert driver.subnets() == ()
-        assert code_of(driver.create_network, name, {}, "10.9.9.0/24") == (
-            "unsupported_on_host"
-        )
+        assert code_of(networks_of, driver) == "unsupported_on_host"
         return
+    assert driver.network_subnet("t-nowhere-net") == ""
     subnet = driver.network_subnet(name)
     assert subnet.endswith(".0/24")
     assert subnet in driver.subnets()
 
 
 def test_a_network_of_no_chosen_subnet_has_one_as_well(site):
+    if not site.place.in_containers:
+        return
     subnet = site.driver.network_subnet(site.spec.network_name)
-    assert bool(subnet) == site.place.in_containers
-    assert (subnet in site.driver.subnets()) == site.place.in_containers
+    assert subnet
+    assert subnet in site.driver.subnets()
 
 
 def test_a_subnet_that_overlaps_with_another_or_is_none_is_refused(chosen):
@@ -76,7 +76,6 @@ def test_a_member_is_found_at_its_address_under_each_of_its_names(chosen):
     address, named = address_in(chosen, 10), ("etcd1", "etcd1.ex.test")
     chosen.make(member, address=address, hostname=named[1], aliases=named)
     if not chosen.place.in_containers:
-        assert driver.address_of(network, "etcd1") == ""
         return
     assert driver.address_of(network, "etcd1") == ""  # it does not run yet
     chosen.start(member)
@@ -133,11 +132,7 @@ def test_an_instance_joins_another_network_under_its_names_and_leaves_it(
     driver, instance = site.driver, site.spec.instance(member)
     known = site.make(member)
     if not site.place.in_containers:
-        for call in (
-            (driver.connect_instance, other, known, ("store",)),
-            (driver.disconnect_instance, other, known),
-        ):
-            assert code_of(*call) == "unsupported_on_host"
+        assert code_of(networks_of, driver) == "unsupported_on_host"
         return
     site.start(member)
     for _ in range(2):

@@ -10,10 +10,10 @@ from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_f
 from clusters.core.errors import BackendError
 from clusters.core.meeting import SrvRecord
 from clusters.core.observed import RunState
-from clusters.drivers.base import Service
+from clusters.drivers.base import Service, services_of
 from tests import parts
 from tests.drivers.place import address_in, on_a_kind_of_host, until
-from tests.drivers.test_contract_meeting import NOBODY, code_of
+from tests.drivers.test_contract_meeting import code_of
 
 pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
 
@@ -49,10 +49,7 @@ def zone_of(site):
 def test_a_name_server_answers_from_the_files_it_was_started_with(chosen, service):
     driver = chosen.driver
     if not chosen.place.in_containers:
-        assert code_of(driver.create_service, service) == "unsupported_on_host"
-        start = driver.start_service
-        assert code_of(start, NOBODY, service.files) == "unsupported_on_host"
-        assert driver.published_udp(service.name, 53) == ""
+        assert code_of(services_of, driver) == "unsupported_on_host"
         return
     driver.create_service(service)
     made = driver.find_instance(service.name)

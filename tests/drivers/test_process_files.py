@@ -8,6 +8,7 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.core.observed import RunState
+from clusters.drivers.base import networks_of, restarts_of, services_of
 from clusters.drivers.process import ProcessDriver
 
 LABELS = {"io.etcdpanel.installation": "here", "io.etcdpanel.cluster": "c1"}
@@ -166,22 +167,8 @@ def test_a_full_disk_is_told_as_such(tmp_path):
 
 
 def test_what_a_host_of_processes_lacks_is_refused_and_never_found(driver):
-    assert driver.find_network("c1-net") is None
-    assert driver.names_on_network("c1-net") == {}
-    assert driver.is_inside("c1-net") is None
-    assert driver.subnets() == ()
-    assert driver.network_subnet("c1-net") == driver.address_of("c1-net", "a") == ""
-    assert driver.published_udp("c1-dns", 53) == ""
-    for call in (
-        lambda: driver.create_network("c1-net", {}),
-        lambda: driver.remove_network("c1-net"),
-        lambda: driver.join_network("c1-net"),
-        lambda: driver.leave_network("c1-net"),
-        lambda: driver.connect_instance("c1-net", "id", ()),
-        lambda: driver.disconnect_instance("c1-net", "id"),
-        lambda: driver.start_service("id", {}),
-    ):
-        assert code_of(call) == "unsupported_on_host"
+    for optional in (networks_of, services_of, restarts_of):
+        assert code_of(optional, driver) == "unsupported_on_host"
 
 
 def test_removing_the_whole_root_by_hand_leaves_a_driver_that_finds_nothing(

@@ -2,7 +2,7 @@
 
 All state is on disk: a folder for each instance and one for each volume, with the
 labels in a file beside the data. Members outlive the panel, and any worker finds them
-again. What only engines of containers have is not here (see uncontained.py).
+again.
 """
 
 import os
@@ -56,7 +56,6 @@ from clusters.drivers.process.moved import (
     move,
 )
 from clusters.drivers.process.releases import Releases
-from clusters.drivers.process.unsupported import Uncontained, no_name_servers
 from clusters.drivers.restoring import (
     DATABASE,
     FORGET_OTHERS,
@@ -83,7 +82,7 @@ _FILES = "discovery"
 _OWNER = f"{LABEL}.installation"
 
 
-class ProcessDriver(Uncontained):
+class ProcessDriver:
     """A host whose members are processes of this machine, below one folder."""
 
     def __init__(
@@ -193,9 +192,6 @@ class ProcessDriver(Uncontained):
         with refusals_told(self._root):
             return last_lines(self._instances.path(name), lines)
 
-    def endpoint(self, name: str, published: str) -> str:  # noqa: ARG002
-        return published
-
     # What changes it
 
     def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
@@ -276,7 +272,7 @@ class ProcessDriver(Uncontained):
         binary = self._binary_of(launch.version)
         self._check_volume(launch.volume)
         if launch.name_servers:
-            raise no_name_servers()
+            raise _no_name_servers()
         card = {
             "id": secrets.token_hex(16),
             "member": launch.member,
@@ -332,9 +328,6 @@ class ProcessDriver(Uncontained):
             control.ended(self._instances.path(name), STOP_SECONDS),
         ):
             """It is gone, and its folder stays."""
-
-    def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
-        """Nothing to record: the panel's own sweep restarts what stopped."""
 
     def _binaries(self) -> tuple[Binary, ...]:
         return find_binaries([*self._extra_dirs, *self._releases.folders()])
@@ -396,6 +389,15 @@ class ProcessDriver(Uncontained):
             exit_code=life.exit_code,
             moved=move(card.get("flags", ()), self._root),
         )
+
+
+def _no_name_servers() -> BackendError:
+    return BackendError(
+        say(
+            "Processes use the name servers of their machine. Other ones cannot be set."
+        ),
+        code="unsupported_on_host",
+    )
 
 
 def _environment() -> dict[str, str]:

@@ -12,7 +12,7 @@ from clusters.core.names import LABEL
 from clusters.core.observed import ObjectSeen, ObservedHost, RunState
 from clusters.core.spec import ClusterSpec, HostKind, MemberSpec
 from clusters.core.text import Text, say
-from clusters.drivers.base import Driver
+from clusters.drivers.base import Driver, networks_of
 from clusters.engine.job import Tools
 from clusters.engine.observe import look_at
 from clusters.engine.preflight.conditions import clock, disk, old_data, old_instances
@@ -215,7 +215,7 @@ def _network(
 
 
 def _taken_names(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Finding]:
-    taken = driver.names_on_network(spec.network)
+    taken = networks_of(driver).names_on_network(spec.network)
     ours = {spec.instance(member) for member in spec.members}
     for member in spec.on(host):
         owner = taken.get(member.name)

@@ -6,21 +6,21 @@ from ipaddress import IPv4Address, IPv4Network
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.drivers.base import Driver
+from clusters.drivers.base import NetworkDriver, networks_of
 from clusters.engine.job import Tools
 
 
 def address_findings(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
     """The subnet of a network of the cluster's own, or the place in an existing one."""
     for host in spec.hosts if spec.in_containers else ():
-        driver = tools.drivers[host]
+        driver = networks_of(tools.drivers[host])
         if spec.network:
             yield from _inside(spec, host, driver)
         elif spec.ticket.subnet and driver.find_network(spec.network_name) is None:
             yield _subnet(spec, host, driver)
 
 
-def _subnet(spec: ClusterSpec, host: str, driver: Driver) -> Finding:
+def _subnet(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Finding:
     ticket = spec.ticket
     wanted = IPv4Network(ticket.subnet)
     others = [there for there in driver.subnets() if _overlaps(wanted, there)]
@@ -59,7 +59,7 @@ def _overlaps(wanted: IPv4Network, there: str) -> bool:
         return False
 
 
-def _inside(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Finding]:
+def _inside(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Iterator[Finding]:
     subnet = driver.network_subnet(spec.network)
     if not subnet:
         return

@@ -14,6 +14,7 @@ from clusters.core.meeting import StoreSeen, TokenSeen
 from clusters.core.plan.discovery import place_of
 from clusters.core.spec import BY_REGISTRY, BootstrapMode, ClusterSpec
 from clusters.core.text import NOTHING, Text, say
+from clusters.drivers.base import networks_of
 from clusters.engine import tickets
 from clusters.engine.job import Tools
 from clusters.engine.meeting import key_of
@@ -93,7 +94,7 @@ def _reach(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
     if "." in where.host:
         return  # a number, or a name that the engine's own name servers know
     for host in spec.hosts:
-        driver = tools.drivers[host]
+        driver = networks_of(tools.drivers[host])
         names = driver.names_on_network(spec.network) if spec.network else {}
         if where.host in names:
             text = say(

@@ -10,7 +10,7 @@ from clusters.core.observed import InstanceSeen, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_PIN
 from clusters.core.text import say
-from clusters.drivers.base import Service
+from clusters.drivers.base import Service, services_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import CONTAINER, Handler, foreign
 
@@ -38,7 +38,7 @@ class CreateDns(DnsHandler):
         return Done(message=say("{name} is created", name=seen.name))
 
     def act(self, job: Job, seen: InstanceSeen | None) -> None:
-        job.driver.create_service(service(job))
+        services_of(job.driver).create_service(service(job))
 
 
 class StartDns(DnsHandler):
@@ -59,7 +59,7 @@ class StartDns(DnsHandler):
 
     def act(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
-            job.driver.start_service(seen.id, files(job))
+            services_of(job.driver).start_service(seen.id, files(job))
 
     def after(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
@@ -76,7 +76,7 @@ class AwaitDns(Handler):
     """Every record is answered as planned, before the first member asks."""
 
     def look(self, job: Job) -> tuple[Finding, ...] | None:
-        address = job.driver.published_udp(job.step.target, DNS_PORT)
+        address = services_of(job.driver).published_udp(job.step.target, DNS_PORT)
         if not address:
             seen = job.driver.find_instance(job.step.target)
             runs = seen is not None and seen.state == RunState.RUNNING

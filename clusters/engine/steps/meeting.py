@@ -134,7 +134,7 @@ class AttachStore(Handler):
     def act(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None:
             names = (job.step.target,)
-            job.driver.connect_instance(_network(job), seen.id, names)
+            job.networks.connect_instance(_network(job), seen.id, names)
 
 
 class DetachStore(Handler):
@@ -153,7 +153,7 @@ class DetachStore(Handler):
 
     def act(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None:
-            job.driver.disconnect_instance(_network(job), seen.id)
+            job.networks.disconnect_instance(_network(job), seen.id)
 
 
 def token_problem(job: Job, seen: TokenSeen) -> Failed | None:

@@ -16,7 +16,7 @@ from clusters.core.observed import InstanceSeen, ObjectSeen, RunState
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.drivers.base import Launch
+from clusters.drivers.base import Launch, restarts_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import CONTAINER, Handler, foreign
 
@@ -91,7 +91,7 @@ class SetRestartPolicy(MemberHandler):
 
     def act(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
-            job.driver.set_restart_policy(seen.id)
+            restarts_of(job.driver).set_restart_policy(seen.id)
 
 
 class UnsetRestartPolicy(MemberHandler):
@@ -106,7 +106,7 @@ class UnsetRestartPolicy(MemberHandler):
 
     def act(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
-            job.driver.set_restart_policy(seen.id, restarts=False)
+            restarts_of(job.driver).set_restart_policy(seen.id, restarts=False)
 
 
 class ForgetMember(Handler):

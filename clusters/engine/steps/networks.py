@@ -11,7 +11,7 @@ class CreateNetwork(Handler):
     """The cluster's own network."""
 
     def look(self, job: Job) -> ObjectSeen | None:
-        return job.driver.find_network(job.step.target)
+        return job.networks.find_network(job.step.target)
 
     def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if seen is None:
@@ -21,14 +21,14 @@ class CreateNetwork(Handler):
         return Done(message=say("network {name}", name=seen.name))
 
     def act(self, job: Job, seen: ObjectSeen | None) -> None:
-        job.driver.create_network(job.step.target, job.labels, job.spec.ticket.subnet)
+        job.networks.create_network(job.step.target, job.labels, job.spec.ticket.subnet)
 
 
 class RemoveNetwork(Handler):
     """The same, gone."""
 
     def look(self, job: Job) -> ObjectSeen | None:
-        return job.driver.find_network(job.step.target)
+        return job.networks.find_network(job.step.target)
 
     def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if seen is None:
@@ -44,14 +44,14 @@ class RemoveNetwork(Handler):
 
     def act(self, job: Job, seen: ObjectSeen | None) -> None:
         if seen is not None and job.owns(seen):
-            job.driver.remove_network(seen.id)
+            job.networks.remove_network(seen.id)
 
 
 class JoinNetwork(Handler):
     """Let the panel's own container reach the members by name."""
 
     def look(self, job: Job) -> bool | None:
-        return job.driver.is_inside(job.step.target)
+        return job.networks.is_inside(job.step.target)
 
     def judge(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
         if seen is False:
@@ -59,16 +59,16 @@ class JoinNetwork(Handler):
         return Done(message=say("the panel is connected to the network"))
 
     def act(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
-        job.driver.join_network(job.step.target)
+        job.networks.join_network(job.step.target)
 
 
 class LeaveNetwork(Handler):
     """Take the panel's own container off the network again."""
 
     def look(self, job: Job) -> bool | None:
-        if job.driver.find_network(job.step.target) is None:
+        if job.networks.find_network(job.step.target) is None:
             return False
-        return job.driver.is_inside(job.step.target)
+        return job.networks.is_inside(job.step.target)
 
     def judge(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
         if seen:
@@ -76,4 +76,4 @@ class LeaveNetwork(Handler):
         return Done(message=say("the panel is not connected to the network"))
 
     def act(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
-        job.driver.leave_network(job.step.target)
+        job.networks.leave_network(job.step.target)

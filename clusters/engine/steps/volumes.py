@@ -7,6 +7,7 @@ from clusters.core.names import instance_name
 from clusters.core.observed import ObjectSeen
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
+from clusters.drivers.base import networks_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import VOLUME, Handler, foreign
 
@@ -103,18 +104,19 @@ def _remove_network(job: Job) -> None:
         return
     name = spec.network_name
     with suppress(BackendError):
-        seen = job.driver.find_network(name)
+        seen = job.networks.find_network(name)
         if seen is None or not job.owns(seen) or seen.id in _networks_in_use(job):
             return
-        if job.driver.is_inside(name):
-            job.driver.leave_network(name)
-        job.driver.remove_network(seen.id)
+        if job.networks.is_inside(name):
+            job.networks.leave_network(name)
+        job.networks.remove_network(seen.id)
 
 
 def _networks_in_use(job: Job) -> set[str]:
     found = set()
     for host in job.spec.hosts:
         with suppress(BackendError):  # an engine that is away is not this one
-            network = job.tools.drivers[host].find_network(job.spec.network_name)
+            networks = networks_of(job.tools.drivers[host])
+            network = networks.find_network(job.spec.network_name)
             found |= {network.id} if network else set()
     return found
