@@ -20,6 +20,7 @@ from clusters.core.observed import (
     ListedMember,
     MemberReport,
 )
+from clusters.etcd.deadline import seconds_left
 from clusters.etcd.logins import is_refused, is_wanted
 from clusters.etcd.no_answer import instead, reason, takes_connections
 from clusters.etcd.open_doors import ask_openly
@@ -28,7 +29,6 @@ from clusters.etcd.open_doors import ask_openly
 _READ_KEY = b"health"
 # A part of what is left goes to the read, so that a list is still had without quorum.
 _READ_SHARE = 0.7
-_LEAST_SECONDS = 0.02
 # For what a member tells everybody, after a login took all the time in vain.
 _OPEN_SECONDS = 0.3
 # Without an ID when etcd cannot say whose it is; 3.7 writes two blanks between.
@@ -65,7 +65,7 @@ def probe(
         if why == NO_ANSWER and not takes_connections(*address):
             why = "unavailable"
         # A failed TLS handshake does not show that another program has the port.
-        other = "" if trust else instead(error, address, _left(ends))
+        other = "" if trust else instead(error, address, seconds_left(ends))
         return _silent(endpoint, why, other)
     finally:
         client.close()
@@ -75,7 +75,7 @@ def _ask(client: Any, endpoint: str, ends: float, trust: Trust | None) -> Member
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.StatusRequest()
-    seconds = _left(ends)
+    seconds = seconds_left(ends)
     status = client.maintenancestub.Status(request, timeout=seconds)
     if _has_logged_in(client):  # hashing the password must not use up the read's time
         ends = time.monotonic() + seconds
@@ -124,7 +124,7 @@ def _has_logged_in(client: Any) -> bool:
 def _from_outside(
     endpoint: str, words: str, ends: float, trust: Trust | None
 ) -> MemberReport:
-    openly = ask_openly(endpoint, max(_left(ends), _OPEN_SECONDS), trust)
+    openly = ask_openly(endpoint, max(seconds_left(ends), _OPEN_SECONDS), trust)
     return replace(openly, is_login_refused=is_refused(words))
 
 
@@ -155,11 +155,11 @@ def _read(client: Any, status: Any, ends: float) -> tuple[str, int]:
     if not status.leader:
         if client.entrance:  # 3.4 tells its status to everybody, and nothing else
             with suppress(grpc.RpcError):
-                knock(client, _left(ends))
+                knock(client, seconds_left(ends))
         return NO_LEADER, known
     request = etcdrpc.RangeRequest(key=_READ_KEY, count_only=True)
     try:
-        answer = client.kvstub.Range(request, timeout=_left(ends) * _READ_SHARE)
+        answer = client.kvstub.Range(request, timeout=seconds_left(ends) * _READ_SHARE)
     except grpc.RpcError as error:
         # Who may not read was told so by a quorum: etcdctl counts it as healthy too.
         denied = error.code() is grpc.StatusCode.PERMISSION_DENIED
@@ -184,7 +184,7 @@ def _members(
 
     request = etcdrpc.MemberListRequest(linearizable=linearizable)
     try:
-        answer = client.clusterstub.MemberList(request, timeout=_left(ends))
+        answer = client.clusterstub.MemberList(request, timeout=seconds_left(ends))
     except grpc.RpcError:
         return ()
     return listed(answer)
@@ -207,10 +207,6 @@ def listed(answer: Any) -> tuple[ListedMember, ...]:
 def _address(endpoint: str) -> tuple[str, int] | None:
     host, _, port = endpoint.rpartition(":")
     return (host, int(port)) if host and port.isascii() and port.isdigit() else None
-
-
-def _left(ends: float) -> float:
-    return max(ends - time.monotonic(), _LEAST_SECONDS)
 
 
 def _silent(endpoint: str, why: str, instead: str = "") -> MemberReport:

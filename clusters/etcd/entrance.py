@@ -16,6 +16,7 @@ from clusters.core.etcd.access import Trust
 from clusters.core.login import Login
 from clusters.core.text import quote, say
 from clusters.etcd.compat import etcdrpc, grpc, open_client
+from clusters.etcd.deadline import seconds_left
 from clusters.etcd.logins import (
     OFF,
     OVER,
@@ -26,7 +27,6 @@ from clusters.etcd.logins import (
 )
 
 _MOST_TOKENS = 1000
-_LEAST_SECONDS = 0.02
 # A busy member needs a second for a login; without a quorum it never answers one.
 _LOGIN_SECONDS = (1.5, 5.0)
 # A read that takes longer may be one that waits in vain: it is asked anew.
@@ -92,15 +92,15 @@ class Entrance(
         if kept := _tokens.get(self._key):
             # One from before a restore is not refused: the call waits in vain.
             can_ask_again = details.method.rpartition("/")[2] in _READS
-            seconds = _left(ends)
+            seconds = seconds_left(ends)
             if can_ask_again:
                 seconds = min(seconds / 2, _ANSWER_SECONDS)
             call = continuation(_with(details, kept, seconds), request)
             if not self._is_over(call, is_read=can_ask_again):
                 return self._answered(call)
         least, most = _LOGIN_SECONDS
-        token = self._log_in(min(max(_left(ends) / 2, least), most))
-        seconds = max(_left(ends), least)
+        token = self._log_in(min(max(seconds_left(ends) / 2, least), most))
+        seconds = max(seconds_left(ends), least)
         return self._answered(continuation(_with(details, token, seconds), request))
 
     def intercept_unary_stream(
@@ -187,7 +187,3 @@ def _with(details: Any, token: str, seconds: float | None) -> Any:
 def _words(call: Any) -> str:
     """Of a call that was answered there are none."""
     return str(call.details() or "")
-
-
-def _left(ends: float) -> float:
-    return max(ends - time.monotonic(), _LEAST_SECONDS)

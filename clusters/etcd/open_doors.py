@@ -15,6 +15,7 @@ from typing import Any
 
 from clusters.core.etcd.access import Trust
 from clusters.core.observed import NO_LEADER, ListedMember, MemberReport
+from clusters.etcd.deadline import seconds_left
 from clusters.etcd.plain import Answer, get
 
 _ALARMS = ("NOSPACE", "CORRUPT")
@@ -30,7 +31,6 @@ _NUMBERS = (
 )
 _NUMBER = re.compile(rf"^({'|'.join(_NUMBERS)}) (\S+)$", re.MULTILINE)
 _LABEL = re.compile(r'^(etcd_server_(?:id|version))\{\w+="([^"]*)"\}', re.MULTILINE)
-_LEAST_SECONDS = 0.02
 
 _Fetch = Callable[[str], Answer]
 
@@ -42,7 +42,7 @@ def ask_openly(
     ends = time.monotonic() + seconds
 
     def fetch(path: str) -> Answer:
-        return get(endpoint, path, _left(ends), trust)
+        return get(endpoint, path, seconds_left(ends), trust)
 
     serves, alarms = _health(fetch)
     texts, numbers = _metrics(fetch)
@@ -131,7 +131,3 @@ def _listed(row: Mapping[str, Any]) -> ListedMember:
         client_urls=tuple(row.get("clientURLs") or ()),
         is_learner=bool(row.get("isLearner")),
     )
-
-
-def _left(ends: float) -> float:
-    return max(ends - time.monotonic(), _LEAST_SECONDS)
