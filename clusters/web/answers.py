@@ -49,7 +49,7 @@ def page(view: View[Given]) -> View[Given]:
 
 
 def refused(request: HttpRequest, error: PanelError) -> HttpResponse:
-    return render(request, "refused.html", told(error), status=status_of(error))
+    return render(request, "error.html", told(error), status=status_of(error))
 
 
 def told(error: PanelError) -> dict[str, object]:

@@ -61,7 +61,7 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
         "failures": None if search else queries.open_failures(),
         "tab": f"({found.ill}) {_('Clusters')}" if found.ill else _("Clusters"),
     }
-    template = "clusters/_overview.html" if is_part(request) else "clusters/list.html"
+    template = "clusters/_list.html" if is_part(request) else "clusters/list.html"
     return render(request, template, context)
 
 

@@ -64,4 +64,4 @@ def _form(
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
     }
     status = status_of(error) if error else 200
-    return render(request, "clusters/login.html", context, status=status)
+    return render(request, "clusters/credentials.html", context, status=status)

@@ -48,7 +48,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     if is_part(request):
         after = whole_number(request.GET.get("after", ""))
         context["lines"] = _log(operation_id, after)
-        return render(request, "operations/_part.html", context)
+        return render(request, "operations/_progress.html", context)
     context["lines"] = _log(operation_id)
     return render(request, "operations/detail.html", context)
 

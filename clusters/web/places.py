@@ -24,7 +24,7 @@ from clusters.web.place_forms import FOLDER, KeyForm, PlaceForm
 @page
 def place_list(request: HttpRequest) -> HttpResponse:
     """Those that cannot be used come first, with the cause."""
-    template = "places/_rows.html" if is_part(request) else "places/list.html"
+    template = "destinations/_rows.html" if is_part(request) else "destinations/list.html"
     places = sorted(queries.place_list(), key=lambda place: place.usable is not False)
     return render(request, template, {"places": places})
 
@@ -37,17 +37,17 @@ def add(request: HttpRequest) -> HttpResponse:
     if request.method != "POST":
         form = PlaceForm({"kind": FOLDER, "encrypt": "yes"})
         form.errors.clear()
-        return render(request, "places/form.html", {"form": form})
+        return render(request, "destinations/form.html", {"form": form})
     form = PlaceForm(request.POST)
     if not form.is_valid():
         status: int = HTTPStatus.UNPROCESSABLE_ENTITY
-        return render(request, "places/form.html", {"form": form}, status=status)
+        return render(request, "destinations/form.html", {"form": form}, status=status)
     try:
         place = actions.add_place(asker(request), form.to_request())
     except SpecError as error:
         form.add_problems(error.problems)
         status = status_of(error)
-        return render(request, "places/form.html", {"form": form}, status=status)
+        return render(request, "destinations/form.html", {"form": form}, status=status)
     said = _("{name} is added. The panel opens it now.").replace("{name}", place.name)
     messages.success(request, said)
     return redirect("places")
@@ -60,7 +60,7 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
     authorise(asker(request))
     context = {"place": queries.place_row(name)}
     if request.method != "POST":
-        return render(request, "places/key.html", {**context, "form": KeyForm()})
+        return render(request, "destinations/key.html", {**context, "form": KeyForm()})
     form = KeyForm(request.POST)
     form.is_valid()
     key = {n: form.cleaned_data.get(n, "") for n in ("access_key", "secret_key")}
@@ -70,7 +70,7 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
         form.add_problems(error.problems)
         status = status_of(error)
         return render(
-            request, "places/key.html", {**context, "form": form}, status=status
+            request, "destinations/key.html", {**context, "form": form}, status=status
         )
     messages.success(request, _("The key is saved. The panel tries it now."))
     return redirect("places")
@@ -83,14 +83,14 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
     authorise(asker(request))
     context: dict[str, object] = {"place": queries.place_row(name)}
     if request.method != "POST":
-        return render(request, "places/remove.html", context)
+        return render(request, "destinations/remove.html", context)
     try:
         actions.remove_place(
             asker(request), name, confirm=request.POST.get("confirm", "").strip()
         )
     except SpecError as error:
         context["wrong"] = told(error)["what"]
-        return render(request, "places/remove.html", context, status=status_of(error))
+        return render(request, "destinations/remove.html", context, status=status_of(error))
     said = _("{name} is removed from the panel.").replace("{name}", name)
     messages.success(request, said)
     return redirect("places")

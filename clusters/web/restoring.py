@@ -116,7 +116,7 @@ def raises_revision(request: HttpRequest) -> bool:
 
 
 def choices(request: HttpRequest, problems: Iterable[Problem]) -> dict[str, Any]:
-    """The context of `snapshots/_choices.html`."""
+    """The context of `snapshots/_restore_options.html`."""
     found = tuple(problems)
     return {
         "blocks": [translate(p.text) for p in found if not p.can_accept],
