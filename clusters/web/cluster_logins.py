@@ -37,7 +37,7 @@ def login(request: HttpRequest, name: str) -> HttpResponse:
         return _form(request, name, error)
     said = _("The panel logs in to {name} as {user} from now on.")
     messages.success(request, said.replace("{name}", name).replace("{user}", user))
-    return redirect("cluster", name=name)
+    return redirect("cluster_security", name=name)
 
 
 @require_POST
@@ -46,7 +46,7 @@ def forget(request: HttpRequest, name: str) -> HttpResponse:
     actions.forget_login(asker(request), name)
     said = _("The panel has no login to {name} any more.")
     messages.success(request, said.replace("{name}", name))
-    return redirect("cluster", name=name)
+    return redirect("cluster_security", name=name)
 
 
 def _form(

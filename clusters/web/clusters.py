@@ -1,62 +1,25 @@
-"""One cluster with its members, and its end."""
+"""Views that change a cluster's automation settings, accept its ID or delete it."""
 
 from uuid import uuid4
 
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
+from django.urls import reverse
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 from django.views.decorators.http import (
     require_http_methods,
     require_POST,
-    require_safe,
 )
 
 from clusters import actions, queries
 from clusters.actions.asking import authorise
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
-from clusters.core.spec import Role
 from clusters.core.text import say
-from clusters.queries.exports import FORMATS
-from clusters.web import snapshots
-from clusters.web.answers import asker, is_part, page, refused, status_of, told
+from clusters.web.answers import asker, page, refused, status_of, told
 from clusters.web.forms import DeleteForm
-from clusters.web.parameters import whole_number, words
-from clusters.web.space_charts import bar, charts
-
-# Of the table of members, whose detail rows go all across.
-_COLUMNS = 9
-# Minutes after which a lost member may be replaced without a person.
-_WAITS = (5, 15, 30, 60, 240)
-# Days after which space may be freed.
-_DAYS = (1, 7, 30)
-
-
-@require_safe
-@page
-def cluster(request: HttpRequest, name: str) -> HttpResponse:
-    """One cluster: verdict, members, definition, operations."""
-    template = "clusters/_live.html" if is_part(request) else "clusters/detail.html"
-    found, space = queries.cluster_page(name), queries.database_space(name)
-    # Processes advertise the address at which the panel reaches them.
-    has_client_urls = any(
-        member.client_urls != (f"http://{member.endpoint}",) for member in found.members
-    )
-    context = {
-        "cluster": found,
-        "space": space,
-        "bar": bar(space),
-        "charts": charts(space),
-        "formats": FORMATS,
-        "waits": sorted({*_WAITS, found.replace_after or _WAITS[0]}),
-        "days": sorted({*_DAYS, found.free_space_days or _DAYS[0]}),
-        "has_proxies": any(member.role == Role.PROXY for member in found.members),
-        "has_client_urls": has_client_urls,
-        "columns": _COLUMNS + has_client_urls,
-        **snapshots.card(name),
-    }
-    return render(request, template, context)
+from clusters.web.parameters import back, whole_number, words
 
 
 @require_POST
@@ -70,7 +33,7 @@ def hands_off(request: HttpRequest, name: str) -> HttpResponse:
     if not wanted:
         said = _("Automatic repair of {name} is on again.")
     messages.success(request, said.replace("{name}", name))
-    return redirect("cluster", name=name)
+    return _back_to_tab(request, name)
 
 
 @require_POST
@@ -89,7 +52,7 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
             minutes,
         ).replace("{count}", str(minutes))
     messages.success(request, said.replace("{name}", name))
-    return redirect("cluster", name=name)
+    return _back_to_tab(request, name)
 
 
 @require_POST
@@ -107,7 +70,7 @@ def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
             days,
         ).replace("{count}", str(days))
     messages.success(request, said.replace("{name}", name))
-    return redirect("cluster", name=name)
+    return _back_to_tab(request, name)
 
 
 @require_POST
@@ -159,6 +122,11 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             request, name, fresh, conflict=told(error), status=status_of(error)
         )
     return redirect("operation", operation_id=operation.pk)
+
+
+def _back_to_tab(request: HttpRequest, name: str) -> HttpResponse:
+    """Redirect to the tab that sent the form, or else to the overview."""
+    return redirect(back(request, reverse("cluster", args=[name])))
 
 
 def _refuse_recreated(name: str, shown_uuid: str) -> None:

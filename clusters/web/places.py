@@ -24,7 +24,9 @@ from clusters.web.place_forms import FOLDER, KeyForm, PlaceForm
 @page
 def place_list(request: HttpRequest) -> HttpResponse:
     """Those that cannot be used come first, with the cause."""
-    template = "destinations/_rows.html" if is_part(request) else "destinations/list.html"
+    template = (
+        "destinations/_rows.html" if is_part(request) else "destinations/list.html"
+    )
     places = sorted(queries.place_list(), key=lambda place: place.usable is not False)
     return render(request, template, {"places": places})
 
@@ -90,7 +92,9 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
         )
     except SpecError as error:
         context["wrong"] = told(error)["what"]
-        return render(request, "destinations/remove.html", context, status=status_of(error))
+        return render(
+            request, "destinations/remove.html", context, status=status_of(error)
+        )
     said = _("{name} is removed from the panel.").replace("{name}", name)
     messages.success(request, said)
     return redirect("places")
@@ -111,5 +115,5 @@ def fetch(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Bring a snapshot to the panel's disk."""
     row = actions.fetch_snapshot(asker(request), snapshot_id)
     if request.POST.get("at") == "cluster":
-        return redirect("cluster", name=row.cluster_name)
+        return redirect("cluster_backups", name=row.cluster_name)
     return redirect("snapshots")

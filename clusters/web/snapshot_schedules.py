@@ -41,7 +41,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
         return _form(request, name, found, status=status_of(error))
     said = _("The schedule of {name} is saved.").replace("{name}", name)
     messages.success(request, said)
-    return redirect("cluster", name=name)
+    return redirect("cluster_backups", name=name)
 
 
 def _changes(request: HttpRequest) -> dict[str, int | None]:

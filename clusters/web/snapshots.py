@@ -22,21 +22,20 @@ from clusters.queries.texts import translate
 from clusters.web.answers import asker, is_part, page
 from clusters.web.parameters import words
 
-# On the page of a cluster.
-_NEWEST = 5
+# On a cluster's Backups tab.
+_NEWEST = 20
 
 
-def card(name: str) -> dict[str, Any]:
-    """What the page of a cluster shows of its snapshots."""
+def card(name: str, limit: int = _NEWEST) -> dict[str, Any]:
+    """Return the template context of a cluster's newest snapshots and schedule."""
     cluster = queries.cluster_uuid(name)
-    rows, _more = queries.snapshot_list(cluster_uuid=cluster, limit=_NEWEST)
+    rows, _more = queries.snapshot_list(cluster_uuid=cluster, limit=limit)
     return {
         "snapshots": rows,
-        "kept": queries.snapshot_total(cluster_uuid=cluster),
+        "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
         "failed_test": failed_test(cluster),
-        "proof": queries.last_proof(cluster),
-        "earlier": queries.earlier_data(name),
+        "verified": queries.last_proof(cluster),
         "is_on_one_machine": queries.is_on_one_machine(name),
     }
 
@@ -52,7 +51,7 @@ def snapshot_list(request: HttpRequest) -> HttpResponse:
         "more": more,
         "before": before,
         "cluster_name": name,
-        "kept": queries.snapshot_total(cluster=name),
+        "total": queries.snapshot_total(cluster=name),
         "failing": [p for p in queries.place_list() if p.usable is False],
     }
     template = "snapshots/_live.html" if is_part(request) else "snapshots/list.html"
@@ -73,7 +72,7 @@ def pin(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     pinned = request.POST.get("pinned") == "on"
     row = actions.pin_snapshot(asker(request), snapshot_id, pinned=pinned)
     if request.POST.get("at") == "cluster":
-        return redirect("cluster", name=row.cluster_name)
+        return redirect("cluster_backups", name=row.cluster_name)
     return redirect("snapshots")
 
 

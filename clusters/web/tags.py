@@ -27,6 +27,14 @@ from clusters.web.preferences import THEMES, theme_of
 register = template.Library()
 
 _MINUTE, _HOUR, _DAY = 60, 3600, 86400
+# Navigation entries by the first segment of a page's path.
+_NAV_SECTIONS = {
+    **dict.fromkeys(("", "clusters"), "clusters"),
+    "hosts": "hosts",
+    **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
+    "operations": "activity",
+    **dict.fromkeys(("users", "stores", "tokens"), "settings"),
+}
 
 
 @register.simple_tag
@@ -289,6 +297,13 @@ def at_field(warnings: Any, name: str) -> Iterator[Any]:
 def theme(context: template.Context) -> str:
     request = context.get("request")
     return theme_of(request) if request is not None else THEMES[0]
+
+
+@register.simple_tag(takes_context=True)
+def nav_section(context: template.Context) -> str:
+    """Return the entry of the main navigation that the current page belongs to."""
+    match = getattr(context.get("request"), "resolver_match", None)
+    return _NAV_SECTIONS.get(match.route.partition("/")[0], "") if match else ""
 
 
 @register.simple_tag

@@ -106,11 +106,21 @@ class Shown:
 
 @dataclass(frozen=True, slots=True)
 class Phase:
-    """Steps that belong together; its state is that of its least finished step."""
+    """A group of steps, in the state of its least finished step.
+
+    `is_member` marks the steps of one member in a rolling operation, shown as one row.
+    """
 
     title: str
     state: str
     steps: tuple[Shown, ...]
+    is_member: bool = False
+
+    @property
+    def current(self) -> StepLine | None:
+        """Return the running step, if there is one."""
+        steps = (shown.step for shown in self.steps)
+        return next((s for s in steps if s.state == StepState.RUNNING), None)
 
     @property
     def done(self) -> int:
@@ -205,7 +215,8 @@ def _title(kind: str) -> str:
 
 def _phase(title: str, steps: tuple[StepLine, ...]) -> Phase:
     shown = tuple(Shown(step, _gauge(step.progress)) for step in steps)
-    return Phase(title=title, state=_state({s.state for s in steps}), steps=shown)
+    state = _state({s.state for s in steps})
+    return Phase(title, state, shown, is_member=bool(steps[0].member))
 
 
 def _state(states: set[str]) -> str:

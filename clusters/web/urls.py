@@ -8,6 +8,7 @@ from clusters.web import (
     changing,
     cluster_list,
     cluster_logins,
+    cluster_tabs,
     clusters,
     create_cluster,
     exporting,
@@ -26,6 +27,7 @@ from clusters.web import (
     uploading,
     users,
 )
+from clusters.web.old_paths import old_paths
 
 urlpatterns = [
     path("", cluster_list.cluster_list, name="clusters"),
@@ -49,7 +51,15 @@ urlpatterns = [
     path("clusters/new/check/<uuid:check_id>/", create_cluster.check, name="check"),
     path("clusters/import/", importing.create, name="cluster_import"),
     path("clusters/import/preview/", importing.preview, name="import_preview"),
-    path("clusters/<slug:name>/", clusters.cluster, name="cluster"),
+    *(
+        path(
+            f"clusters/<slug:name>/{tab.path}",
+            cluster_tabs.show,
+            {"tab": tab},
+            name=tab.url_name,
+        )
+        for tab in cluster_tabs.TABS
+    ),
     path("clusters/<slug:name>/export/<slug:form>/", exporting.show, name="export"),
     path(
         "clusters/<slug:name>/export/<slug:form>/<str:file>",
@@ -57,9 +67,11 @@ urlpatterns = [
         name="export_file",
     ),
     path("clusters/<slug:name>/delete/", clusters.delete, name="cluster_delete"),
-    path("clusters/<slug:name>/login/", cluster_logins.login, name="cluster_login"),
     path(
-        "clusters/<slug:name>/login/forget/",
+        "clusters/<slug:name>/credentials/", cluster_logins.login, name="cluster_login"
+    ),
+    path(
+        "clusters/<slug:name>/credentials/remove/",
         cluster_logins.forget,
         name="cluster_login_forget",
     ),
@@ -83,7 +95,7 @@ urlpatterns = [
         )
         for kind in ("upgrade", "downgrade")
     ),
-    path("clusters/<slug:name>/align/", changing.align, name="cluster_align"),
+    path("clusters/<slug:name>/sync-members/", changing.align, name="cluster_align"),
     path("clusters/<slug:name>/members/add/", changing.add, name="member_add"),
     path(
         "clusters/<slug:name>/members/<str:member>/replace/",
@@ -97,9 +109,17 @@ urlpatterns = [
             {"kind": kind},
             name=f"member_{kind}",
         )
-        for kind in ("remove", "lead", "stop", "start", "restart")
+        for kind in ("remove", "stop", "start", "restart")
     ),
-    path("clusters/<slug:name>/hands-off/", clusters.hands_off, name="hands_off"),
+    path(
+        "clusters/<slug:name>/members/<str:member>/move-leader/",
+        changing.act,
+        {"kind": "lead"},
+        name="member_lead",
+    ),
+    path(
+        "clusters/<slug:name>/automatic-repair/", clusters.hands_off, name="hands_off"
+    ),
     path(
         "clusters/<slug:name>/replace-after/",
         clusters.replace_after,
@@ -125,30 +145,32 @@ urlpatterns = [
     path(
         "snapshots/<uuid:snapshot_id>/delete/", snapshots.delete, name="snapshot_delete"
     ),
-    path("snapshots/<uuid:snapshot_id>/prove/", restoring.prove, name="snapshot_prove"),
+    path(
+        "snapshots/<uuid:snapshot_id>/verify/", restoring.prove, name="snapshot_prove"
+    ),
     path(
         "snapshots/<uuid:snapshot_id>/restore/",
         restoring.restore,
         name="snapshot_restore",
     ),
     path("snapshots/<uuid:snapshot_id>/fetch/", places.fetch, name="snapshot_fetch"),
-    path("places/", places.place_list, name="places"),
-    path("places/new/", places.add, name="place_new"),
-    path("places/<slug:name>/key/", places.change_key, name="place_key"),
-    path("places/<slug:name>/look/", places.look, name="place_look"),
-    path("places/<slug:name>/remove/", places.remove, name="place_remove"),
+    path("destinations/", places.place_list, name="places"),
+    path("destinations/new/", places.add, name="place_new"),
+    path("destinations/<slug:name>/key/", places.change_key, name="place_key"),
+    path("destinations/<slug:name>/check/", places.look, name="place_look"),
+    path("destinations/<slug:name>/remove/", places.remove, name="place_remove"),
     path("clusters/<slug:name>/undo-restore/", restoring.undo, name="undo_restore"),
     path("clusters/<slug:name>/recover/", recovering.recover, name="cluster_recover"),
     path("stores/", stores.store_list, name="stores"),
     path("stores/new/", store_creating.create, name="store_new"),
     path("stores/new/preview/", store_creating.preview, name="store_preview"),
     path("stores/<slug:name>/", stores.store, name="store"),
-    path("stores/<slug:name>/look/", stores.look, name="store_look"),
+    path("stores/<slug:name>/check/", stores.look, name="store_look"),
     path("stores/<slug:name>/anonymous/", stores.anonymous, name="store_anonymous"),
     path("stores/<slug:name>/token/", stores.new_token, name="store_token"),
     path("stores/<slug:name>/delete/", stores.delete, name="store_delete"),
     path("tokens/", tokens.token_list, name="tokens"),
-    path("tokens/<uuid:token_id>/burn/", tokens.burn, name="token_burn"),
+    path("tokens/<uuid:token_id>/revoke/", tokens.burn, name="token_burn"),
     path("operations/", operations.operation_list, name="operations"),
     path("operations/dismiss/", operations.dismiss_all, name="failures_dismiss"),
     path("operations/<uuid:operation_id>/", operations.operation, name="operation"),
@@ -162,7 +184,7 @@ urlpatterns = [
         for act, name, view in (
             ("pause", "operation_pause", operations.pause),
             ("resume", "operation_resume", operations.resume),
-            ("take-back", "operation_take_back", operations.take_back),
+            ("roll-back-member", "operation_take_back", operations.take_back),
         )
     ),
     path(
@@ -176,3 +198,4 @@ urlpatterns = [
         name="operation_dismiss",
     ),
 ]
+urlpatterns += old_paths(urlpatterns)
