@@ -11,6 +11,7 @@ from django.urls import reverse
 
 from clusters.core.text import say
 from clusters.models import Observation
+from clusters.web.cluster_tabs import TABS
 from tests import builders
 from tests.engine.conftest import create, delete, finish, host, one_world, world  # noqa: F401
 from tests.web.markup import parse
@@ -118,7 +119,10 @@ def test_the_login_is_chinese_also_when_it_is_refused(db):
 
 @pytest.mark.parametrize(
     "path",
-    ["/", "/hosts/", "/operations/", "/clusters/demo/", "/clusters/demo/delete/"],
+    [
+        *("/", "/hosts/", "/operations/", "/clusters/demo/delete/"),
+        *(f"/clusters/demo/{tab.path}" for tab in TABS),
+    ],
 )
 def test_a_page_about_a_cluster_is_chinese(reader, demo, path):
     assert english(reader.get(path)) == []
@@ -200,6 +204,7 @@ def test_a_cluster_that_is_not_well_is_chinese(reader, docker):
     page = reader.get("/clusters/demo/")
     assert english(page, KEPT | {"docker"}) == []
     assert "崩溃循环、不可达" in page
+    assert english(reader.get("/clusters/demo/members/"), KEPT | {"docker"}) == []
 
 
 # The admin site

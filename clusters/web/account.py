@@ -55,7 +55,7 @@ def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
             request, "account/revoke.html", {"token": api_token(by.user, key)}
         )
     token = actions.revoke_api_token(by, key)
-    said = _("The token {name} is revoked.")
+    said = _("Revoked the token {name}.")
     messages.success(request, said.replace("{name}", token.name))
     if token.user != by.user:
         return redirect("user", user_id=token.user.pk)

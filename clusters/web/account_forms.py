@@ -34,7 +34,7 @@ class TokenForm(AskingForm):
     name = forms.CharField(
         label=_("Name"),
         max_length=60,
-        help_text=_("What uses it, for instance the name of a script."),
+        help_text=_("The token's purpose, such as the name of a script."),
     )
     days = forms.TypedChoiceField(
         label=_("Expires after"), choices=_PERIODS, coerce=int, initial=90
@@ -54,7 +54,7 @@ class UserForm(AskingForm):
         choices=[(role, words) for role, (words, _sentence) in ROLES.items()],
         initial=UserRole.CHANGE,
     )
-    is_active = forms.BooleanField(label=_("May log in"), required=False, initial=True)
+    is_active = forms.BooleanField(label=_("Active"), required=False, initial=True)
 
     @property
     def roles(self) -> list[dict[str, Any]]:

@@ -17,5 +17,7 @@ def adopt_members(request: HttpRequest, name: str) -> HttpResponse:
     """Update the definition by the differences that the page showed."""
     shown = words(request.POST, "fingerprint")
     actions.adopt_members(asker(request), name, fingerprint=shown)
-    messages.success(request, _("The definition of %s now matches its members.") % name)
+    messages.success(
+        request, _("The configuration of %s now matches its members.") % name
+    )
     return redirect("cluster", name=name)

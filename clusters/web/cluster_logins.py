@@ -35,7 +35,7 @@ def login(request: HttpRequest, name: str) -> HttpResponse:
         )
     except SpecError as error:
         return _form(request, name, error)
-    said = _("The panel logs in to {name} as {user} from now on.")
+    said = _("The panel now connects to {name} as {user}.")
     messages.success(request, said.replace("{name}", name).replace("{user}", user))
     return redirect("cluster_security", name=name)
 
@@ -44,7 +44,7 @@ def login(request: HttpRequest, name: str) -> HttpResponse:
 @page
 def forget(request: HttpRequest, name: str) -> HttpResponse:
     actions.forget_login(asker(request), name)
-    said = _("The panel has no login to {name} any more.")
+    said = _("The etcd credentials for {name} were removed.")
     messages.success(request, said.replace("{name}", name))
     return redirect("cluster_security", name=name)
 

@@ -44,11 +44,11 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
     generation = whole_number(request.POST.get("generation", "")) or None
     changes = {"replace_after": minutes}
     actions.change_cluster(asker(request), name, changes, generation)
-    said = _("The panel does not replace members of {name} by itself.")
+    said = _("Lost members of {name} are not replaced automatically.")
     if minutes is not None:
         said = ngettext(
-            "The panel replaces members of {name} that are lost for {count} minute.",
-            "The panel replaces members of {name} that are lost for {count} minutes.",
+            "Lost members of {name} are replaced after {count} minute.",
+            "Lost members of {name} are replaced after {count} minutes.",
             minutes,
         ).replace("{count}", str(minutes))
     messages.success(request, said.replace("{name}", name))
@@ -62,11 +62,11 @@ def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
     days = whole_number(request.POST.get("days", "")) or None
     generation = whole_number(request.POST.get("generation", "")) or None
     actions.change_cluster(asker(request), name, {"free_space_days": days}, generation)
-    said = _("The panel does not free space in {name} by itself.")
+    said = _("{name} is not compacted and defragmented on a schedule.")
     if days is not None:
         said = ngettext(
-            "The panel frees space in {name} every day.",
-            "The panel frees space in {name} every {count} days.",
+            "{name} is compacted and defragmented every day.",
+            "{name} is compacted and defragmented every {count} days.",
             days,
         ).replace("{count}", str(days))
     messages.success(request, said.replace("{name}", name))

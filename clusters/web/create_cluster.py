@@ -126,7 +126,7 @@ def _store_for(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect
         making = next(filter(None, made), "")
     answers = carried(request.POST, proposal.form.fields)
     query = urlencode({**answers, "making": making}, doseq=True)
-    return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#meeting")
+    return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
 
 
 def _created(request: HttpRequest) -> HttpResponse:

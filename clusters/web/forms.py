@@ -36,13 +36,13 @@ class ClusterForm(WithOptions):
         self.fields.update(request_fields(CLUSTER_FIELDS))
         self.fields["size"].required = True
         self.fields["size"].error_messages["required"] = _("Choose a size.")
-        self.fields["hosts"] = Several(label=_("Where it runs"), required=False)
+        self.fields["hosts"] = Several(label=_("Hosts"), required=False)
         self.fields["accept"] = Several(required=False)
         self.fields["other_version"] = forms.CharField(
             label=_("Another version"),
             max_length=40,
             required=False,
-            help_text=_("Any release of etcd 3.4 to 3.7. Overrides the list."),
+            help_text=_("Any etcd version from 3.4 to 3.7. Overrides the list."),
         )
         self.fields.update(discovery_fields())
         self.describe()

@@ -50,7 +50,7 @@ class ImportForm(forms.Form):
             "If the file has several clusters: a service of the one to import."
         ),
     )
-    host = forms.CharField(label=_("Where it runs"), max_length=60, required=False)
+    host = forms.CharField(label=_("Host"), max_length=60, required=False)
     discovery = forms.CharField(
         label=_("Discovery token in the file"), max_length=20, required=False
     )

@@ -23,7 +23,7 @@ _ONLY_BUCKETS = (
 class PlaceForm(forms.Form):
     """Everything one can say of a new place; `kind` decides what counts."""
 
-    kind = forms.CharField(label=_("Where"), max_length=20, required=False)
+    kind = forms.CharField(label=_("Location"), max_length=20, required=False)
     name = forms.CharField(
         label=_("Name"),
         max_length=100,
@@ -36,7 +36,9 @@ class PlaceForm(forms.Form):
         max_length=PLACE_FIELDS["passphrase"].longest,
         required=False,
         strip=False,
-        help_text=_("If it is lost, nobody can open the copies without this panel."),
+        help_text=_(
+            "If the passphrase is lost, only this panel can decrypt the copies."
+        ),
     )
 
     def __init__(self, *given: Any, **named: Any) -> None:
@@ -45,7 +47,7 @@ class PlaceForm(forms.Form):
         for name in SECRET_FIELDS:
             self.fields[name].strip = False  # type: ignore[attr-defined]  # a text
         self.fields["passphrase"].help_text = _(
-            "You need it to open the copies on another panel. It cannot be changed."
+            "Required to decrypt the copies on another panel. It cannot be changed."
         )
 
     @property

@@ -50,7 +50,9 @@ def add(request: HttpRequest) -> HttpResponse:
         form.add_problems(error.problems)
         status = status_of(error)
         return render(request, "destinations/form.html", {"form": form}, status=status)
-    said = _("{name} is added. The panel opens it now.").replace("{name}", place.name)
+    said = _("Added {name}. Checking the destination now.").replace(
+        "{name}", place.name
+    )
     messages.success(request, said)
     return redirect("places")
 
@@ -74,7 +76,7 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
         return render(
             request, "destinations/key.html", {**context, "form": form}, status=status
         )
-    messages.success(request, _("The key is saved. The panel tries it now."))
+    messages.success(request, _("Access key saved. Checking the destination now."))
     return redirect("places")
 
 
@@ -95,7 +97,7 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
         return render(
             request, "destinations/remove.html", context, status=status_of(error)
         )
-    said = _("{name} is removed from the panel.").replace("{name}", name)
+    said = _("Removed {name} from the panel.").replace("{name}", name)
     messages.success(request, said)
     return redirect("places")
 
@@ -105,7 +107,7 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
 def look(request: HttpRequest, name: str) -> HttpResponse:
     """Have a worker go there now."""
     actions.look_at_place(asker(request), name)
-    messages.success(request, _("The panel opens it now."))
+    messages.success(request, _("Checking the destination now."))
     return redirect("places")
 
 

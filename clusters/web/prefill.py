@@ -111,7 +111,7 @@ def _to_more_space(name: str) -> Iterator[Link]:
         options += f"?options.quota_backend_bytes={act.quota}"
     else:
         address = reverse("cluster_free_space", args=[name])
-        yield Link(words=_("Free space…"), address=address)
+        yield Link(words=_("Compact and defragment…"), address=address)
     yield Link(words=_("Raise quota…"), address=options)
 
 

@@ -39,7 +39,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
         actions.change_schedule(asker(request), name, changes, accept=accept)
     except SpecError as error:
         return _form(request, name, found, status=status_of(error))
-    said = _("The schedule of {name} is saved.").replace("{name}", name)
+    said = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
     messages.success(request, said)
     return redirect("cluster_backups", name=name)
 

@@ -23,7 +23,7 @@ from clusters.web.answers import asker, is_part, page
 from clusters.web.parameters import words
 
 # On a cluster's Backups tab.
-_NEWEST = 20
+_NEWEST = 10
 
 
 def card(name: str, limit: int = _NEWEST) -> dict[str, Any]:
@@ -83,7 +83,7 @@ def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     if request.method == "POST":
         accept = request.POST.getlist("accept")
         row = actions.delete_snapshot(asker(request), snapshot_id, accept=accept)
-        said = _("A snapshot of {name} is deleted.")
+        said = _("Deleted a snapshot of {name}.")
         messages.success(request, said.replace("{name}", row.cluster_name))
         return redirect("snapshots")
     authorise(asker(request))

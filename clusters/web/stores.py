@@ -104,7 +104,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     if operation is not None:
         return redirect("operation", operation_id=operation.pk)
     messages.success(
-        request, _("{name} is removed from the panel.").replace("{name}", name)
+        request, _("Removed {name} from the panel.").replace("{name}", name)
     )
     return redirect("stores")
 

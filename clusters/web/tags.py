@@ -20,8 +20,10 @@ from clusters.core.topology import failures_survived, quorum
 from clusters.core.upgrades import goal_of_upgrade
 from clusters.queries.exports import Export
 from clusters.queries.people import ROLES
+from clusters.queries.previews import PlannedStep
 from clusters.queries.texts import translate
 from clusters.web import words
+from clusters.web.member_steps import PlanRow, plan_rows
 from clusters.web.preferences import THEMES, theme_of
 
 register = template.Library()
@@ -97,13 +99,17 @@ def what_cancels(kind: str) -> str:
     rules = OPERATIONS[kind]
     if rules.rolls_back:
         return gettext(
-            "It stops after the current step, and everything it created is rolled back."
+            "The operation stops after the current step and removes everything it "
+            "created."
         )
     if rules.way_back:
         return gettext(
-            "It stops after the current step, and all members are as they were before."
+            "The operation stops after the current step and rolls back all members."
         )
-    return gettext("It stops after the current step. Finished steps stay done.")
+    return gettext(
+        "The operation stops after the current step. Completed steps are not "
+        "rolled back."
+    )
 
 
 @register.filter
@@ -117,6 +123,12 @@ def step_title(kind: str, name: str) -> str:
     if (kind, name) == (StepKind.PULL_IMAGE, DNS_IMAGE):
         return gettext("Pull the image of the name server")
     return words.titled(words.STEP_TITLES, kind, name)
+
+
+@register.inclusion_tag("clusters/_plan_steps.html")
+def plan_steps(steps: Iterable[PlannedStep]) -> dict[str, list[PlanRow]]:
+    """Render a plan's steps, with one row per member for a rolling change."""
+    return {"rows": plan_rows(steps)}
 
 
 @register.filter

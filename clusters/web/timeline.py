@@ -15,6 +15,7 @@ from clusters.models.step import StepState
 from clusters.queries import PlanPreview
 from clusters.queries.operations import OperationProgress, StepLine
 from clusters.queries.previews import PlannedStep
+from clusters.web.member_steps import member_summary
 
 # In the order in which people read them: what was comes before what takes its place.
 _PHASES: Mapping[str, str | Promise] = {
@@ -70,8 +71,8 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.LEAVE_NETWORK: gettext_lazy("Network and storage"),
     StepKind.REMOVE_NETWORK: gettext_lazy("Network and storage"),
     StepKind.VERIFY_WRITES: gettext_lazy("Final steps"),
-    StepKind.FORGET_MEMBER: gettext_lazy("Definition"),
-    StepKind.FORGET_CLUSTER: gettext_lazy("Definition"),
+    StepKind.FORGET_MEMBER: gettext_lazy("Configuration"),
+    StepKind.FORGET_CLUSTER: gettext_lazy("Configuration"),
 }
 
 
@@ -108,13 +109,13 @@ class Shown:
 class Phase:
     """A group of steps, in the state of its least finished step.
 
-    `is_member` marks the steps of one member in a rolling operation, shown as one row.
+    A rolling operation shows each member's steps as one row, titled `summary`.
     """
 
     title: str
     state: str
     steps: tuple[Shown, ...]
-    is_member: bool = False
+    summary: str = ""
 
     @property
     def current(self) -> StepLine | None:
@@ -190,7 +191,11 @@ def _phases(steps: Iterable[StepLine]) -> tuple[Phase, ...]:
     if any(step.member or step.kind == StepKind.RESCUE_DATA for step in ordered):
         ordered.sort(key=lambda step: step.seq)
     grouped = _by_title(ordered, lambda step: step.member or _title(step.kind))
-    return tuple(_phase(title, tuple(group)) for title, group in grouped.items())
+    is_rolling = len({step.member for step in ordered if step.member}) > 1
+    return tuple(
+        _phase(title, tuple(group), is_rolling=is_rolling)
+        for title, group in grouped.items()
+    )
 
 
 def _by_title(steps: Iterable[T], title: Callable[[T], str]) -> dict[str, list[T]]:
@@ -198,7 +203,7 @@ def _by_title(steps: Iterable[T], title: Callable[[T], str]) -> dict[str, list[T
     found: dict[str, list[T]] = {}
     for step in steps:
         found.setdefault(title(step), []).append(step)
-    for last in (_("Final steps"), _("Definition")):
+    for last in (_("Final steps"), _("Configuration")):
         if last in found:
             found[last] = found.pop(last)
     return found
@@ -213,10 +218,12 @@ def _title(kind: str) -> str:
     return str(_PHASES.get(kind, kind.replace("_", " ")))
 
 
-def _phase(title: str, steps: tuple[StepLine, ...]) -> Phase:
+def _phase(title: str, steps: tuple[StepLine, ...], *, is_rolling: bool) -> Phase:
     shown = tuple(Shown(step, _gauge(step.progress)) for step in steps)
     state = _state({s.state for s in steps})
-    return Phase(title, state, shown, is_member=bool(steps[0].member))
+    is_row = is_rolling and steps[0].member and len(steps) > 1
+    summary = member_summary(title, [s.kind for s in steps]) if is_row else ""
+    return Phase(title, state, shown, summary)
 
 
 def _state(states: set[str]) -> str:

@@ -37,7 +37,7 @@ def token_list(request: HttpRequest) -> HttpResponse:
 def burn(request: HttpRequest, token_id: UUID) -> HttpResponse:
     """Burn a fresh token: it is never offered again."""
     token = actions.discard_token(asker(request), token_id)
-    messages.success(request, _("The token is revoked, and its keys are removed."))
+    messages.success(request, _("Revoked the token and removed its keys."))
     if token.store is None:
         return redirect("tokens")
     return redirect("store", name=token.store.name)

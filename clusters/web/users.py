@@ -56,7 +56,7 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
     if request.method == "POST" and form.is_valid():
         try:
             changed = actions.change_user(asker(request), user_id, _wanted(form))
-            said = _("{name} is saved.").replace("{name}", changed.username)
+            said = _("Saved {name}.").replace("{name}", changed.username)
             messages.success(request, said)
             return redirect("users")
         except SpecError as error:
@@ -92,7 +92,7 @@ def delete(request: HttpRequest, user_id: int) -> HttpResponse:
         confirm = form.cleaned_data["confirm"]
         try:
             actions.delete_user(asker(request), user_id, confirm=confirm)
-            said = _("{name} is deleted.").replace("{name}", found.name)
+            said = _("Deleted {name}.").replace("{name}", found.name)
             messages.success(request, said)
             return redirect("users")
         except SpecError as error:

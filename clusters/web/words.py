@@ -87,7 +87,7 @@ CHECK: Mapping[str, Look] = {
     "pass": Look(_("passed"), "good", "check"),
     "note": Look(_("note"), "idle", "info"),
     "warn": Look(_("warning"), "warn", "alert"),
-    "block": Look(_("blocks the create"), "bad", "block"),
+    "block": Look(_("blocks creation"), "bad", "block"),
 }
 
 HOST: Mapping[str, Look] = {
@@ -129,14 +129,14 @@ MODE_TITLES: Mapping[str, Words] = {
 MODE_SENTENCES: Mapping[str, Words] = {
     BootstrapMode.STATIC: _("Each member starts with the full list of members."),
     BootstrapMode.DISCOVERY_V2: _(
-        "Members register in an etcd of yours and wait until all of them have."
+        "Members register in your own etcd and wait until all have registered."
     ),
     BootstrapMode.DISCOVERY_PUBLIC: _(
         "Members register at a public service; the usual one, discovery.etcd.io, is "
         "often down."
     ),
     BootstrapMode.DISCOVERY_V3: _(
-        "Members register in an etcd of yours, by the protocol that came with etcd 3.6."
+        "Members register in your own etcd, using the protocol added in etcd 3.6."
     ),
     BootstrapMode.DNS_SRV: _("Members find each other by SRV records in a DNS zone."),
 }
@@ -158,24 +158,24 @@ STEP_TITLES: Mapping[str, Words] = {
     StepKind.ATTACH_STORE: _("Connect {name} to the cluster's network"),
     StepKind.CREATE_DNS: _("Create the name server {name}"),
     StepKind.START_DNS: _("Start the name server {name}"),
-    StepKind.AWAIT_DNS: _("Wait until {name} answers as planned"),
+    StepKind.AWAIT_DNS: _("Wait until {name} serves the DNS records"),
     StepKind.CREATE_VOLUME: _("Create storage for {name}"),
     StepKind.CREATE_MEMBER: _("Create {name}"),
     StepKind.START_MEMBER: _("Start {name}"),
     StepKind.AWAIT_REGISTRATION: _("Wait until all members have registered in {name}"),
-    StepKind.AWAIT_HEALTH: _("Wait until all members of {name} serve"),
+    StepKind.AWAIT_HEALTH: _("Wait until all members of {name} are healthy"),
     StepKind.CHECK_MEMBER: _("Check that {name} can be replaced"),
     StepKind.CHECK_CHANGE: _("Check {name} and the hosts"),
     StepKind.MOVE_LEADER: _("Make {name} the leader"),
-    StepKind.HAND_OVER: _("Move the leadership away from {name}"),
+    StepKind.HAND_OVER: _("Transfer leadership from {name}"),
     StepKind.STOP_MEMBER: _("Stop {name}"),
-    StepKind.COMPACT: _("Drop old revisions of {name}"),
+    StepKind.COMPACT: _("Compact {name}"),
     StepKind.DEFRAGMENT: _("Defragment {name}"),
     StepKind.CLEAR_ALARMS: _("Clear the alarms of {name}"),
     StepKind.VERIFY_WRITES: _("Check that {name} accepts writes"),
-    StepKind.TAKE_SNAPSHOT: _("Copy what {name} holds"),
+    StepKind.TAKE_SNAPSHOT: _("Take a snapshot of {name}"),
     StepKind.COPY_FIRST: _("Take a snapshot of {name} first"),
-    StepKind.PROVE_SNAPSHOT: _("Test whether a snapshot of {name} can be restored"),
+    StepKind.PROVE_SNAPSHOT: _("Verify a snapshot of {name}"),
     StepKind.PREPARE_RESTORE: _("Prepare the restore of {name}"),
     StepKind.SAVE_EARLIER_DATA: _(
         "Save the data of {name} from before the previous restore"
@@ -183,22 +183,22 @@ STEP_TITLES: Mapping[str, Words] = {
     StepKind.SAVE_RUNNING_DATA: _("Take a snapshot of a running member of {name}"),
     StepKind.RESCUE_DATA: _("Save the data of the most advanced member of {name}"),
     StepKind.RESTORE_DATA: _("Restore the data of {name}"),
-    StepKind.KEEP_DATA: _("Note the restored data of {name}"),
-    StepKind.KEEP_OPTIONS: _("Note the new options of {name}"),
-    StepKind.PREPARE_DOWNGRADE: _("Prepare the data of {name} for the older release"),
+    StepKind.KEEP_DATA: _("Record the restored data of {name}"),
+    StepKind.KEEP_OPTIONS: _("Save the new options of {name}"),
+    StepKind.PREPARE_DOWNGRADE: _("Prepare {name} for the downgrade"),
     StepKind.KEEP_VERSION: _("Wait until {name} has the new cluster version"),
     StepKind.UNSET_RESTART_POLICY: _("Turn off automatic restart of {name}"),
     StepKind.REMOVE_STRANGER: _("Remove {name} from etcd's member list"),
     StepKind.LEAVE_CLUSTER: _("Remove {name} from etcd's member list"),
     StepKind.JOIN_CLUSTER: _("Add the new {name} as a learner"),
-    StepKind.PROMOTE_MEMBER: _("Copy the data and let {name} vote"),
-    StepKind.AWAIT_MEMBER: _("Wait until {name} serves"),
+    StepKind.PROMOTE_MEMBER: _("Promote {name} once it has caught up"),
+    StepKind.AWAIT_MEMBER: _("Wait until {name} is healthy"),
     StepKind.START_PROXY: _("Start the proxy {name}"),
     StepKind.AWAIT_PROXY: _("Wait until the proxy {name} reaches the members"),
     StepKind.DETACH_STORE: _("Disconnect {name} from the cluster's network"),
     StepKind.SET_RESTART_POLICY: _("Turn on automatic restart of {name}"),
     StepKind.REMOVE_MEMBER: _("Remove {name}"),
-    StepKind.FORGET_MEMBER: _("Remove {name} from the definition"),
+    StepKind.FORGET_MEMBER: _("Remove {name} from the configuration"),
     StepKind.REMOVE_VOLUME: _("Remove the data of {name}"),
     StepKind.REMOVE_OLD_DATA: _("Remove the old data {name}"),
     StepKind.REMOVE_DNS: _("Remove the name server {name}"),
@@ -210,18 +210,18 @@ STEP_TITLES: Mapping[str, Words] = {
 # What a person accepts by ticking a warning's box; other codes stand for themselves.
 WARNINGS: Mapping[str, Words] = {
     "size_even": _("an even number of members"),
-    "release_corrupting": _("a release that can corrupt data"),
+    "release_corrupting": _("a version that can corrupt data"),
     "published_beyond_loopback": _("ports that other machines can reach"),
     "clock_differs": _("a wrong clock"),
     "member_not_lost": _("a member whose data is not lost"),
-    "breaks_quorum": _("that nobody can write meanwhile"),
-    "can_return": _("that these members never come back"),
+    "breaks_quorum": _("that writes fail during the change"),
+    "can_return": _("that these members cannot rejoin"),
     "exceeds_quota": _("a cluster that refuses writes"),
     "disables_authentication": _("that authentication is turned off"),
-    "from_snapshot": _("that writes since the snapshot are gone"),
+    "from_snapshot": _("that writes since the snapshot are lost"),
     "upgrade_with_auth": _("an upgrade that etcd does not support"),
-    "login_untested": _("a login that nobody has tried"),
-    "image_release_untold": _("an image whose tag does not tell its release"),
+    "login_untested": _("untested credentials"),
+    "image_release_untold": _("an image whose tag does not name its version"),
 }
 
 # A mark of a release, short enough for a list; its whole sentence is beside it.

@@ -12,3 +12,9 @@ def open_settings(page):
 def create(page, name):
     """Press the button that names what it creates."""
     page.get_by_role("button", name=f"Create {name}", exact=True).click()
+
+
+def open_tab(page, title):
+    """Go to another tab of the cluster page."""
+    page.locator("#cluster-tabs").get_by_role("link", name=title).click()
+    page.wait_for_selector(f"#tab-{title.lower()}")

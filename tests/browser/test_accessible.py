@@ -20,6 +20,7 @@ from clusters.actions.users import password_link
 from clusters.core.text import say
 from clusters.models import ApiToken, Check, Place
 from clusters.queries.exports import FORMATS
+from clusters.web.old_paths import OLD_PATHS
 from tests import builders
 from tests.browser.conftest import Tab
 from tests.browser.running import Running
@@ -33,6 +34,7 @@ ASKED = re.compile(r"<(?:\w+:)?(\w+)>")
 FOR_PROGRAMS = ("new", "api/")
 FILE = "<str:file>"  # a download, without a page
 PAGES = [r for r in ROUTES if not r.startswith(FOR_PROGRAMS) and FILE not in r]
+PAGES = [r for r in PAGES if r not in OLD_PATHS.values()]  # the same pages again
 PAGES += ["api/v1/docs/"]
 # Patterns are for lists of models and for what is not there; one is a redirect.
 ADMIN = ["admin/", "admin/clusters/"]
@@ -158,3 +160,12 @@ def test_nothing_serious_is_found_on_any_page(chromium, web, root, samples, look
             found.setdefault(finding, page)
     tab.context.close()
     assert not found, "\n".join(f"{page} {finding}" for finding, page in found.items())
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
+def test_the_connect_drawer_has_no_violations(tab_with, docker, look):
+    builders.cluster_row("demo")
+    page = tab_with(**look).open("/clusters/demo/")
+    page.get_by_role("button", name="Connect").click()
+    assert Axe().run(page, context="#connect").response["violations"] == []

@@ -63,7 +63,7 @@ def ill(docker):
 
 @pytest.mark.parametrize("size", [WIDE, PHONE], ids=["wide", "phone"])
 def test_the_next_act_is_on_the_first_screen_and_no_port_is_broken(tab_with, ill, size):
-    page = tab_with(viewport=size).open("/clusters/demo/")
+    page = tab_with(viewport=size).open("/clusters/demo/members/")
     expect(page.get_by_role("button", name="Resume").first).to_be_in_viewport(ratio=1)
     assert page.evaluate(BROKEN) == []
     assert page.evaluate("document.documentElement.scrollWidth") <= size["width"]
@@ -71,9 +71,10 @@ def test_the_next_act_is_on_the_first_screen_and_no_port_is_broken(tab_with, ill
 
 def test_a_menu_opens_within_the_page_of_a_phone(tab_with, ill):
     page = tab_with(viewport=PHONE).open("/clusters/demo/")
-    for menu in ("#maintain-menu", "#export-menu"):
+    for menu in ("#settings-menu", "#account-menu", "#more-tabs", "#actions-menu"):
         page.locator(f"{menu} summary").click()
-        expect(page.locator(f"{menu} a").first).to_be_in_viewport(ratio=1)
+        expect(page.locator(f"{menu} a").last).to_be_in_viewport(ratio=1)
+        page.keyboard.press("Escape")
 
 
 def test_the_next_act_is_done_with_one_press(tab, ill):
@@ -85,7 +86,7 @@ def test_the_next_act_is_done_with_one_press(tab, ill):
 
 def test_the_last_lines_open_at_the_newest_and_are_copied_raw(tab, ill):
     tab.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    page = tab.open("/clusters/demo/")
+    page = tab.open("/clusters/demo/members/")
     page.get_by_text("Last log lines").click()
     box = page.locator("#members .evidence")
     expect(box.get_by_text("line 60", exact=True)).to_be_in_viewport()
@@ -98,7 +99,7 @@ def test_the_last_lines_open_at_the_newest_and_are_copied_raw(tab, ill):
 
 
 def test_raw_lines_are_there_without_a_script(tab_with, ill):
-    page = tab_with(java_script_enabled=False).open("/clusters/demo/")
+    page = tab_with(java_script_enabled=False).open("/clusters/demo/members/")
     page.get_by_text("Last log lines").click()
     page.get_by_text("Raw lines").click()
     expect(page.locator("#raw-etcd3")).to_contain_text('{"level": "fatal"')

@@ -12,7 +12,7 @@ from playwright.sync_api import expect
 
 from tests import parts
 from tests.browser.conftest import LINE, Tab
-from tests.browser.filling import create, open_settings
+from tests.browser.filling import create, open_settings, open_tab
 from tests.browser.test_whole_way import (
     MINUTES,
     Door,
@@ -113,7 +113,8 @@ def all_healthy(page, line):
     """What the page says is what the real etcdctl says."""
     page.get_by_role("link", name="Open the cluster").click()
     expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(timeout=MINUTES)
-    endpoint = page.locator("#endpoints").inner_text().split(",")[0]
+    open_tab(page, "Members")
+    endpoint = page.locator("#endpoints").text_content().split(",")[0]
     listed = etcdctl(line, endpoint)
     shown = page.locator("#members tbody tr[data-key]").all()
     assert {row.locator("td code").first.inner_text() for row in shown} == set(listed)
@@ -148,7 +149,10 @@ def test_members_join_through_a_store_with_a_token_of_ones_own(
     succeed(page, f"Create {cluster}")
     page.screenshot(path=tmp_path / "created.png", full_page=True)
     all_healthy(page, "3.6")
-    expect(page.locator("section", has=page.locator("#met"))).to_contain_text(url)
+    open_tab(page, "Settings")
+    expect(
+        page.locator("section", has=page.locator("#discovery-title"))
+    ).to_contain_text(url)
     page.screenshot(path=tmp_path / "cluster.png", full_page=True)
     page = tab.open(f"/stores/{store}/")
     expect(page.locator("#tokens tbody tr").first).to_contain_text("used")
@@ -193,7 +197,10 @@ def test_one_click_makes_a_store_and_a_cluster_meets_there(tab, names):
     create(page, cluster)
     succeed(page, f"Create {cluster}")
     all_healthy(page, LINE)
-    store = page.locator("section", has=page.locator("#met")).get_by_role("link")
+    open_tab(page, "Settings")
+    store = page.locator("section", has=page.locator("#discovery-title")).get_by_role(
+        "link"
+    )
     name = store.inner_text()
     store.click()
     expect(page.locator("#tokens tbody tr").first).to_contain_text("3 of 3")
@@ -241,8 +248,8 @@ def test_the_example_of_tutorials_is_imported_and_leaves_again(tab, names, tmp_p
     create(page, cluster)
     succeed(page, f"Create {cluster}")
     all_healthy(page, LINE)
-    page.locator("#export-menu summary").click()
-    page.get_by_role("link", name="Compose file").click()
+    page.locator("#actions-menu summary").click()
+    page.get_by_role("link", name="Export…").click()
     expect(page.locator("#text-1")).to_contain_text(
         "--initial-cluster-token=etcd-cluster"
     )

@@ -29,7 +29,7 @@ def plan(page):
 
 def fields(page):
     """The fields of modes that are to be seen."""
-    shown = page.locator("#meeting [name^='discovery.']:visible")
+    shown = page.locator("#discovery [name^='discovery.']:visible")
     return {field.get_attribute("name") for field in shown.all()}
 
 
@@ -70,11 +70,11 @@ def test_the_plan_of_a_v2_store_follows_the_token(page):
     discovering.managed()
     choose(page, "Own discovery store, v2")
     expect(plan(page)).to_contain_text("Get a token from etcd-discovery")
-    expect(plan(page)).to_contain_text("known once the token exists")
+    expect(plan(page)).to_contain_text("once the token exists")
     page.get_by_text("Use your own token or URL").click()
     page.fill("#id_discovery\\.token", "my-token")
     expect(plan(page)).to_contain_text("/v2/keys/_etcd/registry/my-token")
-    expect(plan(page)).not_to_contain_text("known once the token exists")
+    expect(plan(page)).not_to_contain_text("once the token exists")
 
 
 def test_the_plan_of_a_v3_store(page):
@@ -190,7 +190,7 @@ def test_the_form_of_a_store_follows_what_is_typed(tab):
     expect(page.locator("#id_member_url")).to_be_visible()
     expect(page.locator("#id_client_port")).to_be_hidden()
     page.fill("#id_member_url", "http://10.1.2.3:2379")
-    expect(plan(page)).to_contain_text("checks whether it answers")
+    expect(plan(page)).to_contain_text("checks that it responds")
     page.get_by_role("button", name="Add meet", exact=True).click()
     page.wait_for_url("**/stores/meet/", wait_until="domcontentloaded")
     assert Store.objects.get().member_url == "http://10.1.2.3:2379"
@@ -237,8 +237,8 @@ def test_a_compose_file_of_this_computer_is_read(tab, tmp_path):
 def test_a_file_is_downloaded_as_it_is_shown(tab):
     builders.cluster_row("demo")
     page = tab.open("/clusters/demo/")
-    page.locator("#export-menu summary").click()
-    page.get_by_role("link", name="Compose file").click()
+    page.locator("#actions-menu summary").click()
+    page.get_by_role("link", name="Export…").click()
     expect(page.locator("#text-1")).to_contain_text("services:")
     with page.expect_download() as waiting:
         page.get_by_role("link", name="Download").click()

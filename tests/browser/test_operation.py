@@ -152,14 +152,14 @@ def test_the_log_can_be_copied(tab, running):
 def test_what_is_open_stays_open_while_the_page_changes(tab, running):
     page = tab.open(running.path)
     page.click("summary:has-text('Cancel')")
-    sure = page.get_by_text("Yes, cancel it")
+    sure = page.get_by_text("Cancel the operation")
     expect(sure).to_be_visible()
     sure.focus()
     running.step("etcd1", "running")
     expect(page.locator(".step.is-running")).to_be_visible()
     expect(sure).to_be_focused()
     sure.click()
-    expect(page.locator("#operation")).to_contain_text("being cancelled")
+    expect(page.locator("#operation")).to_contain_text("canceling")
     running.operation.refresh_from_db()
     assert running.operation.cancel_requested_at
 

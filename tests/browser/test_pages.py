@@ -5,6 +5,7 @@ from playwright.sync_api import expect
 
 from clusters.core.text import quote
 from clusters.models import Cluster, Observation
+from clusters.web.cluster_tabs import TABS
 from tests import builders
 from tests.browser.filling import open_settings
 from tests.browser.running import Running
@@ -38,7 +39,7 @@ def paths(web, docker):
         "/hosts/",
         "/operations/",
         "/clusters/new/",
-        f"/clusters/{cluster.name}/",
+        *(f"/clusters/{cluster.name}/{tab.path}" for tab in TABS),
         f"/clusters/{cluster.name}/delete/",
         operation.path,
         f"/operations/{failed.pk}/",
@@ -142,7 +143,7 @@ def test_the_form_can_be_filled_in_by_keyboard_with_its_focus_seen(tab, web, doc
 
 def test_a_menu_closes_with_escape_and_gives_the_focus_back(tab, web):
     page = tab.open("/")
-    menu = page.locator("details.menu")
+    menu = page.locator("#account-menu")
     menu.locator("summary").focus()
     page.keyboard.press("Enter")
     expect(page.get_by_text("Log out")).to_be_visible()
@@ -166,7 +167,7 @@ def test_the_list_changes_while_one_looks(tab, web, docker):
 
 def test_a_cluster_changes_while_one_looks(tab, web, docker):
     cluster = builders.cluster_row("demo")
-    page = tab.open("/clusters/demo/")
+    page = tab.open("/clusters/demo/members/")
     expect(page.locator("tr[data-key=etcd2]")).to_contain_text("not checked yet")
     page.evaluate("window.stays = document.getElementById('members')")
     seen(cluster)
@@ -218,6 +219,6 @@ def test_everything_can_be_done_without_a_script(tab_with, web, docker):
     page.get_by_role("button", name="Create", exact=True).click()
     expect(page.locator("h1")).to_have_text("Create plain")
     page.get_by_text("Cancel…").click()
-    page.get_by_text("Yes, cancel it").click()
+    page.get_by_text("Cancel the operation").click()
     expect(page.locator("#log")).to_contain_text("ann requested to cancel")
     expect(page.locator("#log-search")).to_be_hidden()

@@ -51,7 +51,7 @@ def test_name_size_place_and_create_are_on_the_first_screen(
         ]
     for part in asked:
         assert is_in_view(page, part)
-    for closed in ("#id_version", "#meeting", "#id_client_ports"):
+    for closed in ("#id_version", "#discovery", "#id_client_ports"):
         expect(page.locator(closed)).to_be_hidden()
 
 

@@ -28,7 +28,7 @@ def send(page, file):
 
 def test_it_leads_from_the_list_to_what_can_be_done_with_it(tab, file):
     page = tab.open("/snapshots/")
-    page.get_by_role("link", name="Upload a snapshot").click()
+    page.get_by_role("link", name="Upload").click()
     send(page, file)
     expect(page).to_have_url(re.compile(r"/snapshots/[0-9a-f-]{36}/restore/$"))
     expect(page.get_by_label("Name")).to_have_value("shop")

@@ -1,13 +1,15 @@
 """From login to a healthy cluster and to its end, in Chromium, on real parts."""
 
+import os
 import socket
+import subprocess
 
 import pytest
 from playwright.sync_api import expect
 
 from tests import parts
 from tests.browser.conftest import LINE, Tab
-from tests.browser.filling import create, open_settings
+from tests.browser.filling import create, open_settings, open_tab
 from tests.scenarios.panels import (
     PASSWORD,
     etcdctl,
@@ -91,17 +93,29 @@ def succeed(page, title):
 def compare_members(page, predicted):
     """What was planned, what the page shows, and what the real etcdctl says."""
     expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(timeout=MINUTES)
+    open_tab(page, "Members")
     expect(page.locator("#members .badge", has_text="started")).to_have_count(3)
     expect(page.locator("#members .tag", has_text="leader")).to_have_count(1)
     members = shown_members(page)
-    endpoint = page.locator("#endpoints").inner_text().split(",")[0]
+    endpoint = page.locator("#endpoints").text_content().split(",")[0]
     listed = etcdctl(LINE, endpoint)
     assert set(members) == set(listed) == predicted
     for identity, row in members.items():
         expect(row.locator("th")).to_contain_text(listed[identity])
 
 
+def put_and_get(page, host):
+    """Paste the drawer's commands into a shell."""
+    page.get_by_role("button", name="Connect").click()
+    commands = page.locator("#inside" if host == "docker" else "#put-get").inner_text()
+    page.get_by_role("button", name="Close").click()
+    environment = os.environ | {"DOCKER_HOST": parts.engine("old")}
+    output = subprocess.check_output(["/bin/sh", "-c", commands], env=environment)
+    assert output.split() == [b"OK", b"hello", b"world"]
+
+
 def delete(page, name):
+    page.locator("#actions-menu summary").click()
     page.get_by_role("link", name="Delete…").click()
     page.get_by_label(f"Type {name} to confirm").fill(name)
     page.get_by_role("button", name="Delete the cluster and its data").click()
@@ -124,6 +138,7 @@ def test_from_login_to_a_healthy_cluster_and_to_its_end(
     page.screenshot(path=tmp_path / "created.png", full_page=True)
     page.get_by_role("link", name="Open the cluster").click()
     compare_members(page, predicted)
+    put_and_get(page, host)
     page.screenshot(path=tmp_path / "cluster.png", full_page=True)
     delete(page, name)
     succeed(page, f"Delete {name}")

@@ -10,7 +10,7 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.health import MemberStatus
 from clusters.core.text import say
 from clusters.core.verdict import MemberNow, verdict
-from clusters.models import Check, Observation
+from clusters.models import Check, Observation, Operation, SnapshotSchedule
 from tests import builders
 
 MB = 1_000_000
@@ -51,7 +51,7 @@ def fill() -> None:
             first_port=23_800 + 100 * number,
             version=shown.version,
         )
-        builders.end(builders.operation_row(shown.name))
+        _add_history(cluster)
         _observe(cluster, shown)
 
 
@@ -74,6 +74,17 @@ def answer_check(name: str) -> bool:
     return bool(asked.update(state="done", lines=found))
 
 
+def _add_history(cluster) -> None:
+    """Add the operations and the backup that the Overview tab lists."""
+    for kind, hours in (("create", 290), ("upgrade", 50), ("snapshot", 0.4)):
+        started = timezone.now() - timedelta(hours=hours)
+        operation = builders.operation_row(cluster.name, kind, started_at=started)
+        builders.end(operation, finished_at=started + timedelta(seconds=14))
+        Operation.objects.filter(pk=operation.pk).update(created_at=started)
+    SnapshotSchedule.objects.create(cluster=cluster, hours=1)
+    builders.snapshot_row(cluster.name, hours=0.4)
+
+
 def _observe(cluster, shown) -> None:
     definition = cluster.to_spec()
     members = []
@@ -86,8 +97,8 @@ def _observe(cluster, shown) -> None:
             member.name,
             is_leader=number == 0 and has_quorum,
             serves=serves,
-            db_size=42 * MB,
-            db_size_in_use=31 * MB,
+            db_size=420 * MB,
+            db_size_in_use=310 * MB,
             raft_index=184_220,
             why=None if serves else say("connection refused").as_json(),
         )
@@ -97,5 +108,6 @@ def _observe(cluster, shown) -> None:
         member.observation.save()
         members.append(MemberNow(name=member.name, status=status, serves=serves))
     judged = verdict(members)
-    facts = judged.as_json() | {"serving": shown.serving}
+    space = {"size": 420 * MB, "in_use": 310 * MB, "quota": 2 * 1024**3}
+    facts = judged.as_json() | {"serving": shown.serving, "space": space}
     Observation.keep(judged.state, facts, cluster=cluster)

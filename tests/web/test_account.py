@@ -79,7 +79,7 @@ def test_a_token_is_revoked_after_a_question(visitor):
     assert program(plain).get(LIST).status_code == 200
     assert visitor.post(link["href"]).leads_to == "/account/"
     assert program(plain).get(LIST).status_code == 401
-    assert "The token ci is revoked." in visitor.get("/account/").text
+    assert "Revoked the token ci." in visitor.get("/account/").text
 
 
 def test_a_token_of_somebody_else_is_not_there(visitor, bob):
@@ -122,10 +122,13 @@ def test_a_token_may_do_what_its_user_may(ann):
 
 
 def test_the_menu_offers_what_its_user_may(visitor, ann):
-    menu = visitor.get("/").root.one("div", cls="menu-items")
-    assert [a["href"] for a in menu.all("a")] == ["/account/"]
+    everyones = ["/account/#api-tokens", "/stores/"]
+    menu = visitor.get("/").root.id("settings-menu")
+    assert [a["href"] for a in menu.all("a")] == everyones
     ann.is_superuser = ann.is_staff = True
     ann.save()
-    menu = visitor.get("/").root.one("div", cls="menu-items")
-    assert [a["href"] for a in menu.all("a")] == ["/account/", "/users/", "/admin/"]
+    menu = visitor.get("/").root.id("settings-menu")
+    assert [a["href"] for a in menu.all("a")] == ["/users/", *everyones, "/admin/"]
+    menu = visitor.get("/").root.id("account-menu")
+    assert [a["href"] for a in menu.all("a")] == ["/account/"]
     assert re.search("Log out", menu.text)

@@ -39,7 +39,7 @@ def test_lines_arrive_until_it_is_done(visitor):
     check.save()
     page = visitor.get(f"/clusters/new/check/{check.pk}/")
     assert "The hosts are not ready" in page.text
-    assert "blocks the create: The disk is full. Free some." in page.text
+    assert "blocks creation: The disk is full. Free some." in page.text
     assert not page.root.id("check").has("data-poll")
 
 
@@ -48,7 +48,7 @@ def test_hosts_without_the_image_are_not_called_ready(visitor):
     absent = found(FindingLevel.NOTE, "It will be pulled.") | {"code": "image_absent"}
     Check.objects.update(state="done", lines=[absent])
     page = visitor.get(f"/clusters/new/check/{Check.objects.get().pk}/")
-    assert "A download is needed first" in page.text
+    assert "A download is required" in page.text
     assert "The hosts are ready" not in page.text
 
 

@@ -41,14 +41,14 @@ def test_the_verdict_says_what_why_and_what_to_do(visitor, docker):
     assert "2 of 3 members healthy; survives 0 more" in text
     assert "unreachable" in text
     assert "Check the member's last log lines" in text
-    assert "Voters 3 Needed for quorum 2 Serving now 2 Survives 0" in text
+    assert "2 of 3 serving Needed for quorum 2 · Fault tolerance 0" in text
 
 
 def test_the_membership_table_shows_what_etcdctl_would(visitor, docker):
     cluster = builders.cluster_row("demo")
     seen(cluster)
     definition = cluster.to_spec()
-    page = visitor.get("/clusters/demo/")
+    page = visitor.get("/clusters/demo/members/")
     for planned in definition.members:
         text = member(page, planned.name).text
         assert builders.as_hex(definition.predicted_member_id(planned)) in text
@@ -71,7 +71,7 @@ def test_a_dead_member_weighs_more_than_a_living_one(visitor, docker):
         ("etcd3", "unstarted", ran | {"exit_code": 0}),
     ):
         Observation.keep(status, facts, member=cluster.members.get(name=name))
-    page = visitor.get("/clusters/demo/")
+    page = visitor.get("/clusters/demo/members/")
     badges = {n: member(page, n).one("span", cls="badge") for n in ("etcd1", "etcd2")}
     assert "quiet" in badges["etcd1"].classes
     assert "tone-bad" in badges["etcd2"].classes
@@ -87,7 +87,9 @@ def test_no_column_says_the_same_as_another(visitor, docker):
     heads = [
         [
             th.text
-            for th in visitor.get(f"/clusters/{name}/").root.id("members").all("th")
+            for th in visitor.get(f"/clusters/{name}/members/")
+            .root.id("members")
+            .all("th")
         ]
         for name in ("inside", "outside")
     ]
@@ -106,7 +108,7 @@ def test_the_next_act_is_a_button_beside_the_verdict(visitor, docker):
     watched(cluster, statuses, 2)
     act = visitor.get("/clusters/demo/").root.id("next")
     assert act.text.startswith("Next step Resume automatic repair")
-    form = act.one("form", action="/clusters/demo/hands-off/")
+    form = act.one("form", action="/clusters/demo/automatic-repair/")
     sent = {field["name"]: field["value"] for field in form.all("input")}
     visitor.post(form["action"], sent, hands_off=form.one("button")["value"])
     cluster.refresh_from_db()
@@ -128,7 +130,7 @@ def test_the_last_lines_of_a_member_are_read_and_kept_raw(visitor, docker):
     )
     facts = {"why": say("It ended.").as_json(), "evidence": ["etcd starts", raw]}
     Observation.keep("unstarted", facts, member=cluster.members.get(name="etcd3"))
-    root = visitor.get("/clusters/demo/").root
+    root = visitor.get("/clusters/demo/members/").root
     lines = [li.text for li in root.one("div", cls="evidence").all("li")]
     assert lines == [
         "etcd starts",
@@ -141,7 +143,7 @@ def test_the_last_lines_of_a_member_are_read_and_kept_raw(visitor, docker):
 
 def test_an_id_that_nobody_confirmed_yet_is_called_predicted(visitor, docker):
     builders.cluster_row("demo")
-    assert "predicted" in member(visitor.get("/clusters/demo/"), "etcd1").text
+    assert "predicted" in member(visitor.get("/clusters/demo/members/"), "etcd1").text
 
 
 def test_the_etcdctl_line_can_be_copied(visitor, docker):
@@ -152,7 +154,10 @@ def test_the_etcdctl_line_can_be_copied(visitor, docker):
         f"etcdctl --endpoints={endpoints} member list -w table"
     )
     assert root.id("endpoints").text == endpoints
-    assert root.id("inside").text == "docker exec demo-etcd1 etcdctl put hello world"
+    assert root.id("inside").text == (
+        "docker exec demo-etcd1 etcdctl put hello world && "
+        "docker exec demo-etcd1 etcdctl get hello"
+    )
 
 
 def test_the_card_says_how_a_container_reaches_the_cluster(visitor, docker):
@@ -162,10 +167,10 @@ def test_the_card_says_how_a_container_reaches_the_cluster(visitor, docker):
     urls = "http://etcd1:2379,http://etcd2:2379,http://etcd3:2379"
     assert root.id("urls").text == urls
     assert "demo-net: external: true" in root.id("joining").text
-    card = root.id("connect").parent.parent
+    card = root.id("connect")
     assert "Also reachable as: http://store:2379" in card.text
     copied = {button["data-copy"] for button in card.all("button", cls="needs-script")}
-    assert copied == {"etcdctl", "endpoints", "inside", "urls", "joining"}
+    assert copied == {"etcdctl", "endpoints", "inside", "put-get", "urls", "joining"}
     assert all(root.id(name) for name in copied)
 
 
@@ -182,14 +187,15 @@ def test_marks_stand_on_the_page_with_their_source(visitor, docker):
     page = visitor.get("/clusters/demo/")
     assert "can corrupt data if a member is killed under load" in page.text
     assert page.root.all("a", href="https://github.com/etcd-io/etcd/issues/13766")
-    assert "Accepted a release that can corrupt data" in page.text
+    settings = visitor.get("/clusters/demo/settings/")
+    assert "Accepted risks a version that can corrupt data" in settings.text
 
 
 def test_the_definition_shows_options_as_flags(visitor, docker):
     builders.cluster_row(
         "demo", options={"heartbeat_interval": 150, "pre_vote": True}, token="t-1"
     )
-    text = visitor.get("/clusters/demo/").text
+    text = visitor.get("/clusters/demo/settings/").text
     assert "--heartbeat-interval=150" in text
     assert "--pre-vote=true" in text
     assert "Cluster token t-1" in text
@@ -206,28 +212,32 @@ def test_an_upgrade_is_offered_beside_an_older_release_only(visitor, docker):
     builders.cluster_row("older", version="3.6.17")
     builders.cluster_row("newest", version=str(NEWEST), first_port=21_000)
     for name, is_offered in (("older", True), ("newest", False)):
-        definition = visitor.get(f"/clusters/{name}/").root.id("definition")
+        definition = visitor.get(f"/clusters/{name}/settings/").root.id("configuration")
         links = definition.parent.parent.all("a", href=f"/clusters/{name}/upgrade/")
         assert bool(links) == is_offered, name
 
 
 def test_automatic_repair_is_paused_and_resumed(visitor, docker):
     cluster = builders.cluster_row("demo")
-    assert "Automatic repair is on" in visitor.get("/clusters/demo/").text
-    page = visitor.post("/clusters/demo/hands-off/", hands_off="on", generation="1")
+    assert "Automatic repair is on" in visitor.get("/clusters/demo/settings/").text
+    page = visitor.post(
+        "/clusters/demo/automatic-repair/", hands_off="on", generation="1"
+    )
     assert page.leads_to == "/clusters/demo/"
-    shown = visitor.get("/clusters/demo/")
+    shown = visitor.get("/clusters/demo/settings/")
     assert "Automatic repair of demo is paused." in shown.text
-    assert "Automatic repair is paused The panel only watches" in shown.text
+    assert "Automatic repair is paused The panel monitors" in shown.text
     assert "Resume automatic repair" in shown.text
-    visitor.post("/clusters/demo/hands-off/", hands_off="off", generation="2")
+    visitor.post("/clusters/demo/automatic-repair/", hands_off="off", generation="2")
     cluster.refresh_from_db()
     assert (cluster.hands_off, cluster.generation) == (False, 3)
 
 
 def test_a_stale_page_switches_nothing(visitor, docker):
     cluster = builders.cluster_row("demo", generation=4)
-    page = visitor.post("/clusters/demo/hands-off/", hands_off="on", generation="3")
+    page = visitor.post(
+        "/clusters/demo/automatic-repair/", hands_off="on", generation="3"
+    )
     assert page.status == 409
     assert "demo has changed since this form was opened." in page.text
     cluster.refresh_from_db()
@@ -293,14 +303,14 @@ def test_what_threatens_a_cluster_stands_on_its_page_with_what_mends_it(
     Observation.keep(judged.state, judged.as_json() | {"serving": 3}, cluster=cluster)
     page = visitor.get("/clusters/demo/")
     root = page.root
-    assert root.id("lines-mend").text == "etcdctl defrag etcdctl alarm disarm"
+    assert root.id("lines-next").text == "etcdctl defrag etcdctl alarm disarm"
     assert "etcdctl defrag\netcdctl alarm disarm" in page.html, "one a line"
     note = next(n for n in root.all("div", cls="notice") if n.get("data-key"))
     assert (note.get("data-key"), note.one("a")["href"]) == (
         "auth_on",
-        "/clusters/demo/login/",
+        "/clusters/demo/credentials/",
     )
-    assert "clients need a login" in page.text
+    assert "Clients must authenticate" in page.text
 
 
 def test_ports_that_others_have_are_not_offered_to_programs(visitor, docker):
@@ -308,4 +318,4 @@ def test_ports_that_others_have_are_not_offered_to_programs(visitor, docker):
     Observation.keep("unreachable", {"cause": "stranger"}, member=cluster.members.get())
     root = visitor.get("/clusters/demo/").root
     assert not root.all("code", id="endpoints")
-    assert "No member of this cluster answers at its ports." in root.text
+    assert "No member of this cluster responds on its ports." in root.text

@@ -13,7 +13,8 @@ from tests import builders
 from tests.core.test_concerns import each
 from tests.web.conftest import Visitor
 
-PATH = "/clusters/a/login/"
+PATH = "/clusters/a/credentials/"
+SECURITY = "/clusters/a/security/"
 
 
 @pytest.fixture(autouse=True)
@@ -55,10 +56,13 @@ def test_it_is_offered_where_the_page_says_that_one_is_wanted(visitor, cluster, 
     note = visitor.get("/clusters/a/").root.one("div", **{"data-key": "auth_on"})
     assert note.one("a")["href"] == PATH
     observe(cluster, wants_login=True, is_let_in=True)
-    note = visitor.get("/clusters/a/").root.one("div", **{"data-key": "logged_in"})
-    assert note.one("a")["href"] == PATH
+    card = visitor.get(SECURITY).root.id("credentials")
+    assert card.one("div", **{"data-key": "logged_in"})
+    assert card.one("a")["href"] == PATH
     Restriction.objects.create(user=ann)
-    assert PATH not in visitor.get("/clusters/a/").html
+    observe(cluster, wants_login=True)
+    for tab in ("/clusters/a/", SECURITY):
+        assert PATH not in visitor.get(tab).html
 
 
 def test_a_login_that_etcd_takes_is_kept(visitor, worker):
@@ -67,8 +71,8 @@ def test_a_login_that_etcd_takes_is_kept(visitor, worker):
     assert page.root.id("id_user").get("value") == "root"
     assert "Your account" in page.text
     page = visitor.post(PATH, user="root", password="hunter2")
-    assert page.leads_to == "/clusters/a/"
-    assert "logs in to a as root" in visitor.get("/clusters/a/").text
+    assert page.leads_to == SECURITY
+    assert "connects to a as root" in visitor.get(SECURITY).text
     assert "hunter2" not in visitor.get(PATH).html
     assert Cluster.objects.get().login == Login(user="root", password="hunter2")
 
@@ -92,7 +96,7 @@ def test_one_that_nobody_can_try_has_to_be_accepted(visitor, worker):
     assert "Nobody answers." in page.text
     accepted = page.root.one("input", name="accept")["value"]
     page = visitor.post(PATH, user="root", password="b", accept=accepted)
-    assert page.leads_to == "/clusters/a/"
+    assert page.leads_to == SECURITY
     assert Cluster.objects.get().login
 
 
@@ -101,5 +105,5 @@ def test_one_whose_key_is_lost_is_told_and_forgotten(ann, cluster, settings):
     settings.SECRET_KEY = "another key" * 9
     visitor = Visitor(ann)
     assert "secret key has changed" in visitor.get(PATH).text
-    assert visitor.post("/clusters/a/login/forget/").leads_to == "/clusters/a/"
+    assert visitor.post("/clusters/a/credentials/remove/").leads_to == SECURITY
     assert not Cluster.objects.get().sealed_login

@@ -78,7 +78,7 @@ def test_a_row_says_how_old_its_newest_tested_backup_is(visitor, docker):
     page = visitor.get("/?sort=backup")
     assert "3 h ago" in row(page, "kept").text
     assert not row(page, "kept").all("span", cls="mark")
-    assert "no newer snapshot was restored as a test" in row(page, "late").text
+    assert "no newer snapshot has been verified" in row(page, "late").text
     assert "–" in row(page, "none").text
 
 

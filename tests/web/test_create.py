@@ -140,7 +140,7 @@ def test_a_warning_is_a_box_and_nothing_is_made_without_it(visitor):
     words = page.notes("size")
     assert "With 4 members, the quorum is 3" in words
     assert "I accept: an even number of members" in words
-    assert "Accept it, or choose something else." in words
+    assert "Accept this warning or change the value." in words
     assert "4 members of etcd" in page.root.id("plan").text
     assert not Cluster.objects.exists()
 

@@ -39,7 +39,7 @@ def test_each_step_of_the_plan_has_its_cause(visitor, docker):
     assert "Check docker – everything is checked before the first change" in plan
     assert "Create the network cluster-1-net – members reach one another" in plan
     assert "Start etcd1, etcd2, etcd3 – not started" in plan
-    assert "Wait until all members of cluster-1 serve – all 3 members" in plan
+    assert "Wait until all members of cluster-1 are healthy – all 3 members" in plan
 
 
 def test_the_suggested_name_is_one_that_is_free(visitor, docker):

@@ -10,14 +10,14 @@ def test_the_page_lists_everything_that_will_be_removed(visitor, docker):
     for number in (1, 2, 3):
         assert f"demo-etcd{number} demo-etcd{number}-data" in text
         assert f"{19_999 + number}, {20_009 + number}" in text
-    assert "Network that is removed: demo-net" in text
+    assert "Network to remove: demo-net" in text
     assert "Container" in text
 
 
 def test_a_network_that_was_there_before_is_said_to_stay(visitor, docker):
     builders.cluster_row("demo", network="shared")
     text = visitor.get("/clusters/demo/delete/").text
-    assert "Network that stays, because it existed before: shared" in text
+    assert "Existing network, not removed: shared" in text
 
 
 def test_processes_have_data_folders_and_no_network(visitor, local):
@@ -73,7 +73,10 @@ def test_while_it_is_created_the_create_is_cancelled_and_the_page_says_so(
 ):
     builders.cluster_row("demo")
     create = builders.operation_row("demo", "create")
-    assert "It is cancelled instead" in visitor.get("/clusters/demo/delete/").text
+    assert (
+        "It will be stopped and rolled back"
+        in visitor.get("/clusters/demo/delete/").text
+    )
     page = visitor.post("/clusters/demo/delete/", confirm="demo", generation="1")
     create.refresh_from_db()
     assert create.cancel_requested_at

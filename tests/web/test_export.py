@@ -16,7 +16,7 @@ def demo(docker):
 
 
 def test_the_page_of_a_cluster_leads_to_every_form(visitor):
-    menu = visitor.get("/clusters/demo/").root.id("export-menu")
+    menu = visitor.get("/clusters/demo/settings/").root.id("export")
     links = [a["href"] for a in menu.all("a")]
     assert links == [f"/clusters/demo/export/{form}/" for form in FORMATS]
 
@@ -75,8 +75,8 @@ def test_a_cluster_that_met_by_a_store_shows_its_ticket(visitor):
         version="3.5.36",
         first_port=22_000,
     )
-    page = visitor.get("/clusters/orders/")
-    met = page.root.id("met").parent.parent
+    page = visitor.get("/clusters/orders/settings/")
+    met = page.root.id("discovery-title").parent.parent
     assert url in met.text
     assert met.all("a", href="/stores/etcd-discovery/")
     assert "Own discovery store, v2" in page.text
@@ -90,7 +90,7 @@ def test_a_cluster_that_met_by_a_zone_shows_its_lines(visitor):
     for number, member in enumerate(row.members.all()):
         member.address = f"10.9.8.{11 + number}"
         member.save()
-    page = visitor.get("/clusters/zoned/")
+    page = visitor.get("/clusters/zoned/settings/")
     assert "managed by you" in page.text
     assert "_etcd-server._tcp.etcd.example.com." in page.root.id("zone-lines").text
     assert page.root.one("button", **{"data-copy": "zone-lines"})
@@ -108,7 +108,7 @@ def test_proxies_stand_apart_from_the_members_that_vote(visitor, demo):
     proxy.role = "proxy"
     proxy.save()
     Observation.keep("proxy", {"role": "proxy"}, member=proxy)
-    bodies = visitor.get("/clusters/demo/").root.id("members").all("tbody")
+    bodies = visitor.get("/clusters/demo/members/").root.id("members").all("tbody")
     assert "etcd3" not in bodies[0].text
     assert "Proxies" in bodies[1].text
     line = next(r for r in bodies[1].all("tr") if r.get("data-key") == "etcd3")
@@ -125,6 +125,6 @@ def test_a_member_that_is_down_says_its_last_words(visitor, demo):
         "evidence": ["found duplicate name"],
     }
     Observation.keep("crash_loop", facts, member=demo.members.first())
-    text = visitor.get("/clusters/demo/").root.id("members").text
+    text = visitor.get("/clusters/demo/members/").root.id("members").text
     assert "with the same name. Give each a name of its own." in text
     assert "Last log lines found duplicate name" in text

@@ -5,6 +5,7 @@ from django.contrib.auth import get_user_model
 
 from clusters.core.text import quote, say
 from clusters.models import Check, Observation
+from clusters.web.cluster_tabs import TABS
 from tests import builders
 from tests.web import discovering
 from tests.web.conftest import Visitor
@@ -84,7 +85,7 @@ def addresses(payload, db):
         "/",
         "/hosts/",
         "/operations/",
-        "/clusters/demo/",
+        *(f"/clusters/demo/{tab.path}" for tab in TABS),
         "/clusters/new/",
         "/clusters/new/?bootstrap=discovery_v3",
         "/stores/",

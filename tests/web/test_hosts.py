@@ -85,7 +85,7 @@ def test_another_engine_is_accepted_by_a_button(visitor):
     host = builders.host_row(usable=False, code="engine_changed", reason=say("Other."))
     Host.objects.update(engine_id="one")
     (form,) = card(visitor, "docker").all("form")
-    assert "Accept the engine that is there now" in form.text
+    assert "Accept the new engine" in form.text
     answer = visitor.post(form["action"])
     assert answer.leads_to == "/hosts/"
     host.refresh_from_db()

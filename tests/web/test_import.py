@@ -57,7 +57,7 @@ def preview(visitor, asked):
 def test_it_comes_with_a_free_name_and_waits_for_a_file(visitor):
     page = visitor.get("/clusters/import/")
     assert page.root.id("id_name")["value"] == "imported-1"
-    assert "The plan appears once there is a file." in page.root.id("plan").text
+    assert "Add a Compose file to see the plan." in page.root.id("plan").text
 
 
 def test_what_is_understood_is_said_by_service_and_key(preview):
@@ -236,7 +236,7 @@ def test_a_used_up_token_is_said_to_need_a_fresh_one(preview):
     url = "http://etcd-discovery:2379/v2/keys/discovery/{uuid}"
     text = compose(f'"ETCD_DISCOVERY={url}"')
     page = preview(compose=text)
-    assert "Get a new one" in page.root.id("reading").text
+    assert "Get a new token" in page.root.id("reading").text
     assert page.notes("discovery")
     page = preview(compose=text, discovery="renew")
     assert not page.notes("discovery")

@@ -44,7 +44,7 @@ def test_a_stranger_is_sent_to_the_login(stranger, path, method):
 def test_a_stranger_changes_nothing(stranger, docker):
     cluster = builders.cluster_row()
     stranger.post("/clusters/a/delete/", confirm="a")
-    stranger.post("/clusters/a/hands-off/", hands_off="on")
+    stranger.post("/clusters/a/automatic-repair/", hands_off="on")
     cluster.refresh_from_db()
     assert not cluster.hands_off
     assert not cluster.operations.exists()

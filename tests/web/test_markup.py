@@ -7,6 +7,7 @@ import pytest
 from django.contrib.staticfiles import finders
 
 from clusters.core.text import say
+from clusters.web.cluster_tabs import TABS
 from tests import builders
 from tests.web import discovering
 from tests.web.test_operation import log, step
@@ -40,7 +41,9 @@ def addresses(docker):
         "/hosts/",
         "/operations/",
         "/clusters/new/",
-        "/clusters/demo/",
+        *(f"/clusters/demo/{tab.path}" for tab in TABS),
+        "/snapshots/",
+        "/destinations/",
         "/clusters/demo/delete/",
         "/clusters/demo/export/compose/",
         "/clusters/import/",
@@ -133,16 +136,21 @@ def test_where_one_is_is_marked_in_the_header(visitor, addresses):
     for address, section in (
         ("/", "Clusters"),
         ("/clusters/demo/", "Clusters"),
-        ("/operations/", "Operations"),
+        ("/operations/", "Activity"),
         ("/hosts/", "Hosts"),
-        ("/stores/", "Discovery"),
-        ("/stores/new/", "Discovery"),
-        ("/tokens/", "Discovery"),
+        ("/clusters/demo/backups/", "Clusters"),
+        ("/snapshots/", "Backups"),
+        ("/destinations/", "Backups"),
+        ("/places/", "Backups"),
         ("/clusters/import/", "Clusters"),
         ("/clusters/demo/export/zone/", "Clusters"),
     ):
         nav = visitor.get(address).root.one("nav", cls="sections")
         assert nav.one("a", **{"aria-current": "page"}).text == section
+    for address in ("/stores/", "/stores/new/", "/tokens/"):
+        header = visitor.get(address).root.one("header")
+        (current,) = [e for e in header.walk() if e.has("aria-current")]
+        assert current.text == "Settings"
 
 
 def test_the_policy_of_the_headers_allows_no_inline_code(visitor):

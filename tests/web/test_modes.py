@@ -201,7 +201,7 @@ def test_a_store_of_another_protocol_stays_chosen_and_is_told(visitor):
 def test_ids_that_hang_on_a_token_are_said_to_be_known_later(visitor):
     discovering.managed()
     page = visitor.preview(bootstrap="discovery_v2")
-    assert "known once the token exists" in plan(page)
+    assert "once the token exists" in plan(page)
     assert "Get a token from etcd-discovery" in plan(page)
     assert "Wait until all members have registered in etcd-discovery" in plan(page)
 
@@ -210,7 +210,7 @@ def test_with_a_token_of_ones_own_the_ids_are_predicted(visitor):
     discovering.managed()
     page = visitor.preview(**{"bootstrap": "discovery_v2", "discovery.url": URL})
     assert URL in plan(page)
-    assert "known once the token exists" not in plan(page)
+    assert "once the token exists" not in plan(page)
     created = visitor.create(
         **{"name": "demo", "bootstrap": "discovery_v2", "discovery.url": URL}
     )
@@ -276,7 +276,7 @@ def test_the_public_service_is_shown_with_its_state(visitor):
     page = visitor.get("/clusters/new/", bootstrap="discovery_public")
     field = page.root.id("id_discovery.service")
     assert field["placeholder"] == "https://discovery.etcd.io"
-    assert "often down" in page.root.id("meeting").text
+    assert "often down" in page.root.id("discovery").text
     assert "discovery.etcd.io" in plan(page)
 
 
@@ -301,7 +301,7 @@ def test_a_zone_of_the_panels_own_is_chosen_where_it_can_be(visitor):
     page = visitor.preview(
         **{"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"}
     )
-    keeper = page.root.id("zone-keeper")
+    keeper = page.root.id("dns-choice")
     assert keeper.one("input", value="managed").has("checked")
     assert "Records of the panel's name server cluster-1-dns" in page.text
     assert "Pull the image of the name server" in plan(page)
@@ -315,7 +315,7 @@ def test_processes_need_a_zone_of_ones_own(visitor, local):
             "discovery.domain": "etcd.example.com",
         }
     )
-    keeper = page.root.id("zone-keeper")
+    keeper = page.root.id("dns-choice")
     assert keeper.one("input", value="external").has("checked")
 
 

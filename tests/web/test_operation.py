@@ -45,7 +45,7 @@ def test_a_queued_operation_says_what_it_waits_for(visitor, docker):
     page = show(visitor, builders.operation_row("demo", state="queued"))
     assert "Create demo" in page.root.one("h1").text
     assert "queued" in page.text
-    assert "Waiting for a worker to make the plan." in page.text
+    assert "Waiting for a worker to plan the operation." in page.text
     assert "requested by ann (form)" in page.text
 
 
@@ -215,11 +215,11 @@ def test_cancelling_wants_a_second_press_and_says_what_it_does(visitor, docker):
     page = show(visitor, operation)
     form = page.root.one("form", action=f"/operations/{operation.pk}/cancel/")
     assert form.parent.parent.tag == "details"
-    assert "everything it created is rolled back" in form.parent.text
+    assert "removes everything it created" in form.parent.text
     assert visitor.post(form["action"]).leads_to == f"/operations/{operation.pk}/"
     again = show(visitor, operation)
-    assert "being cancelled" in again.text
-    assert "Yes, cancel it" not in again.text
+    assert "canceling" in again.text
+    assert "Cancel the operation" not in again.text
     assert "ann requested to cancel" in again.text
 
 
@@ -381,7 +381,7 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
     )
     for member in ("etcd1", "etcd2"):
         step(operation, "stop_member", member, "queued")
-    acts = ("pause", "resume", "take-back", "cancel")
+    acts = ("pause", "resume", "roll-back-member", "cancel")
     path = f"/operations/{operation.pk}/"
 
     def offered():
@@ -394,14 +394,14 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
     assert "pauses before the next member" in show(visitor, operation).text
     operation.steps.filter(target="etcd1").update(state="succeeded")
     Operation.objects.filter(pk=operation.pk).update(paused_at=timezone.now())
-    assert offered() == ["resume", "take-back", "cancel"]
+    assert offered() == ["resume", "roll-back-member", "cancel"]
     page = show(visitor, operation)
     assert "paused by ann 0 s ago" in page.text
     assert "Members with the new release: 1 of 1." in page.text
     assert "Roll back etcd1" in page.text
     shown = page.root.one("input", name="member")["value"]
-    assert visitor.post(f"{path}take-back/", member="etcd2").status == 409
-    assert visitor.post(f"{path}take-back/", member=shown).leads_to == path
+    assert visitor.post(f"{path}roll-back-member/", member="etcd2").status == 409
+    assert visitor.post(f"{path}roll-back-member/", member=shown).leads_to == path
     assert offered() == ["cancel"]
 
 
@@ -414,6 +414,6 @@ def test_where_members_change_in_turn_each_has_its_own_steps(visitor, docker):
     step(operation, "stop_member", "etcd1")
     titles = show(visitor, operation).root.id("steps").all("h4")
     assert [" ".join(title.text.split()) for title in titles] == [
-        "etcd2 1/2",
+        "Restart etcd2 1/2",
         "etcd1 0/1",
     ]

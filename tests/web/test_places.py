@@ -16,20 +16,20 @@ KEY = {"access_key": "id", "secret_key": "canary-7c1e"}
 
 
 def test_without_one_the_page_says_what_that_means(visitor, db):
-    assert "only on the panel's disk" in visitor.get("/places/").text
+    assert "only on the panel's disk" in visitor.get("/destinations/").text
 
 
 def test_a_folder_needs_no_more_than_its_path(visitor, db):
     # What was typed before the choice changed does not count.
-    page = visitor.post("/places/new/", **FOLDER, region="x", **KEY)
-    assert page.leads_to == "/places/"
+    page = visitor.post("/destinations/new/", **FOLDER, region="x", **KEY)
+    assert page.leads_to == "/destinations/"
     place = Place.objects.get()
     assert (place.address.region, place.secrets.access_key) == ("", "")
-    assert "not checked yet" in visitor.get("/places/").text
+    assert "not checked yet" in visitor.get("/destinations/").text
 
 
 def test_mistakes_stand_beside_their_fields_and_secrets_are_not_shown(visitor, db):
-    page = visitor.post("/places/new/", **BUCKET, secret_key="canary-7c1e")
+    page = visitor.post("/destinations/new/", **BUCKET, secret_key="canary-7c1e")
     assert page.status == 422
     assert "needs an access key ID" in page.root.id("notes-access_key").text
     assert "canary" not in page.html
@@ -40,14 +40,16 @@ def test_why_one_cannot_be_used_is_told_where_snapshots_are(
     visitor, db, settings, tmp_path
 ):
     settings.PANEL_HOME = tmp_path
-    visitor.post("/places/new/", **BUCKET, **KEY)
+    visitor.post("/destinations/new/", **BUCKET, **KEY)
     keep(tmp_path)
     why = say("Access was refused ({why}).", why="AccessDenied").as_json()
     Place.objects.update(code="place_refused", reason=why, looked_at="2026-12-18T14Z")
-    for address in ("/places/", "/snapshots/"):
+    for address in ("/destinations/", "/snapshots/"):
         assert "Access was refused (AccessDenied)." in visitor.get(address).text
-    page = visitor.post("/places/offsite/key/", access_key="id2", secret_key="new")
-    assert page.leads_to == "/places/"
+    page = visitor.post(
+        "/destinations/offsite/key/", access_key="id2", secret_key="new"
+    )
+    assert page.leads_to == "/destinations/"
     assert Place.objects.get().secrets.secret_key == "new"
 
 
@@ -57,23 +59,25 @@ def test_a_cluster_whose_machine_has_its_snapshots_too_is_warned(
     settings.PANEL_HOME = tmp_path
     cluster = builders.cluster_row("a")
     keep(tmp_path, cluster_uuid=str(cluster.pk))
-    warning = "They are on the same machine as the members."
-    assert warning in visitor.get("/clusters/a/").text
+    warning = "The snapshots are on the same machine as the members."
+    assert warning in visitor.get("/clusters/a/backups/").text
     type(docker).objects.update(address="tcp://10.0.0.5:2375")
-    assert warning not in visitor.get("/clusters/a/").text
+    assert warning not in visitor.get("/clusters/a/backups/").text
     type(docker).objects.update(address="")
-    visitor.post("/places/new/", **FOLDER)
-    assert warning not in visitor.get("/clusters/a/").text
+    visitor.post("/destinations/new/", **FOLDER)
+    assert warning not in visitor.get("/clusters/a/backups/").text
     Place.objects.update(on_panel_disk=True)
-    assert warning in visitor.get("/clusters/a/").text
-    assert "on the panel's own disk" in visitor.get("/places/").text
+    assert warning in visitor.get("/clusters/a/backups/").text
+    assert (
+        "This destination is on the panel's disk" in visitor.get("/destinations/").text
+    )
 
 
 def test_one_is_removed_by_its_name(visitor, db):
-    visitor.post("/places/new/", **FOLDER)
-    page = visitor.post("/places/nas/remove/", confirm="no")
+    visitor.post("/destinations/new/", **FOLDER)
+    page = visitor.post("/destinations/nas/remove/", confirm="no")
     assert (page.status, Place.objects.count()) == (422, 1)
-    visitor.post("/places/nas/remove/", confirm="nas")
+    visitor.post("/destinations/nas/remove/", confirm="nas")
     assert not Place.objects.exists()
 
 
@@ -81,7 +85,7 @@ def test_a_snapshot_that_is_elsewhere_is_copied_before_a_download(
     visitor, db, settings, tmp_path
 ):
     settings.PANEL_HOME = tmp_path
-    visitor.post("/places/new/", **FOLDER)
+    visitor.post("/destinations/new/", **FOLDER)
     row = keep(tmp_path)
     PlaceCopy.objects.create(place=Place.objects.get(), snapshot=row)
     assert "also at nas" in visitor.get("/snapshots/").text
@@ -90,13 +94,13 @@ def test_a_snapshot_that_is_elsewhere_is_copied_before_a_download(
     assert "only at nas" in text
     assert "Download" not in text
     visitor.post(f"/snapshots/{row.pk}/fetch/")
-    assert "is being copied here" in visitor.get("/snapshots/").text
+    assert "fetching" in visitor.get("/snapshots/").text
 
 
 @pytest.mark.guarantee
 def test_a_form_error_never_turns_encryption_off(visitor, db):
     chosen = 'id="encrypt-yes" checked'
-    assert chosen in visitor.get("/places/new/").html
+    assert chosen in visitor.get("/destinations/new/").html
     form = {**FOLDER, "encrypt": "yes"}
     twice = dict.fromkeys(("passphrase", "passphrase_again"), "canary horse")
     for sent, field in (
@@ -104,25 +108,27 @@ def test_a_form_error_never_turns_encryption_off(visitor, db):
         ({}, "passphrase"),  # what the browser sends after that error
         ({**twice, "passphrase_again": "canary house"}, "passphrase_again"),
     ):
-        page = visitor.post("/places/new/", **(form | sent))
+        page = visitor.post("/destinations/new/", **(form | sent))
         assert page.root.id(f"notes-{field}").text
         assert (page.status, Place.objects.count()) == (422, 0)
         assert chosen in page.html
         assert "canary" not in page.html
-    visitor.post("/places/new/", **form, **twice)
+    visitor.post("/destinations/new/", **form, **twice)
     assert Place.objects.get().secrets.passphrase == "canary horse"
-    assert "not encrypted" not in visitor.get("/places/").text
+    assert "not encrypted" not in visitor.get("/destinations/").text
 
 
 def test_a_place_without_encryption_says_so(visitor, db):
-    visitor.post("/places/new/", **FOLDER, encrypt="no", passphrase="typed before")
+    visitor.post(
+        "/destinations/new/", **FOLDER, encrypt="no", passphrase="typed before"
+    )
     assert Place.objects.get().secrets.passphrase == ""
-    assert "not encrypted" in visitor.get("/places/").text
+    assert "not encrypted" in visitor.get("/destinations/").text
 
 
 def test_a_bucket_is_added_by_its_url(visitor, db):
     form = {**BUCKET, **KEY, "address": "http://127.0.0.1:1/backups/etcd"}
-    visitor.post("/places/new/", **form)
+    visitor.post("/destinations/new/", **form)
     where = Place.objects.get().address
     assert (where.address, where.server) == ("s3://backups/etcd", "http://127.0.0.1:1")
 
@@ -132,7 +138,7 @@ def test_deleting_another_panels_copy_needs_acceptance(
     visitor, admin_client, settings, tmp_path, interface
 ):
     settings.PANEL_HOME = tmp_path
-    visitor.post("/places/new/", **FOLDER)
+    visitor.post("/destinations/new/", **FOLDER)
     row = keep(tmp_path)
     PlaceCopy.objects.create(place=Place.objects.get(), snapshot=row, is_foreign=True)
     assert "Another panel copied" in visitor.get(f"/snapshots/{row.pk}/delete/").text

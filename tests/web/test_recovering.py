@@ -32,10 +32,10 @@ PATH = "/clusters/a/recover/"
 
 def test_it_says_who_is_gone_and_where_all_go(visitor, lost):
     page = visitor.get(PATH)
-    assert "there, revision 77" in page.text
-    assert page.text.count("out of reach") == 2
-    assert "One machine carries all members then: docker." in page.text
-    assert "Can rack0, rack1 come back with the disk?" in page.text
+    assert "intact, revision 77" in page.text
+    assert page.text.count("unreachable") == 2
+    assert "All members will run on docker." in page.text
+    assert "Can rack0, rack1 come back with the disk intact?" in page.text
 
 
 def test_one_button_after_the_name_was_typed(visitor, lost):
@@ -103,7 +103,7 @@ def test_afterwards_it_says_what_was_saved_and_what_is_kept_where(visitor, recov
     assert "etcd1 had 28,100 keys, revision 77." in page.text
     assert "3 writes are missing" in page.text
     assert "etcd2 has moved from rack0 to docker." in page.text
-    assert "No answer from rack0, rack1. As soon as there is one" in page.text
+    assert "No response from rack0, rack1. The panel stops the old" in page.text
     assert page.text.count("a-etcd3-data") == 0, "nothing is left of it"
     link = f'href="{PATH}"'
     assert link in visitor.get(f"/operations/{recovered.pk}/").html

@@ -14,7 +14,9 @@ def demo(docker):
 
 
 def test_a_lost_member_leads_to_the_page(visitor, demo):
-    links = visitor.get("/clusters/demo/").root.all("a", href=PAGE, cls="button")
+    links = visitor.get("/clusters/demo/members/").root.all(
+        "a", href=PAGE, cls="button"
+    )
     assert [link.text for link in links] == ["Replace etcd2…"]
 
 
@@ -68,7 +70,7 @@ def test_the_panel_may_replace_by_itself(visitor, demo):
     address = "/clusters/demo/replace-after/"
     visitor.post(address, minutes="15", generation="1")
     assert Cluster.objects.get().replace_after == 15
-    page = visitor.get("/clusters/demo/")
+    page = visitor.get("/clusters/demo/settings/")
     chosen = [o for o in page.root.all("option") if o.has("selected")]
     assert [option["value"] for option in chosen] == ["15"]
     visitor.post(address, minutes="", generation="2")

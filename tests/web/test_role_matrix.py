@@ -18,6 +18,7 @@ from django.urls import URLResolver, get_resolver
 from clusters import actions
 from clusters.models import Cluster, DiscoveryToken, Operation, Restriction, Store
 from tests import builders
+from tests.web.test_old_paths import RENAMED_PAGES
 
 # Who is let in. Each kind of user may do what those before it may.
 PEOPLE = ("nobody", "may look", "may change", "superuser")
@@ -94,24 +95,28 @@ MATRIX = {
     "clusters/import/": {"get": LOOK, "post": Ask(CHANGE, IMPORT)},
     "clusters/import/preview/": {"post": LOOK},
     "clusters/<slug:name>/": READ,
+    **{
+        f"clusters/<slug:name>/{tab}/": READ
+        for tab in ("members", "backups", "security", "activity", "settings")
+    },
     "clusters/<slug:name>/export/<slug:form>/": READ,
     "clusters/<slug:name>/export/<slug:form>/<str:file>": READ,
     "clusters/<slug:name>/delete/": FORM,
-    "clusters/<slug:name>/hands-off/": POST,
+    "clusters/<slug:name>/automatic-repair/": POST,
     "clusters/<slug:name>/replace-after/": POST,
     "clusters/<slug:name>/free-space-days/": POST,
     "clusters/<slug:name>/resize/": PREVIEW,
-    "clusters/<slug:name>/align/": PREVIEW,
+    "clusters/<slug:name>/sync-members/": PREVIEW,
     **{f"clusters/<slug:name>/{act}/": PREVIEW for act in (*ON_ALL, "options")},
     "clusters/<slug:name>/members/add/": PREVIEW,
     **{
         f"clusters/<slug:name>/members/<str:member>/{act}/": PREVIEW
-        for act in ("replace", "remove", "lead", "stop", "start", "restart")
+        for act in ("replace", "remove", "move-leader", "stop", "start", "restart")
     },
     "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
-    "clusters/<slug:name>/login/": FORM,
-    "clusters/<slug:name>/login/forget/": POST,
+    "clusters/<slug:name>/credentials/": FORM,
+    "clusters/<slug:name>/credentials/remove/": POST,
     # Snapshots
     "clusters/<slug:name>/snapshots/take/": POST,
     "clusters/<slug:name>/snapshots/schedule/": FORM,
@@ -119,14 +124,14 @@ MATRIX = {
     "snapshots/upload/": FORM,
     "snapshots/<uuid:snapshot_id>/pin/": POST,
     "snapshots/<uuid:snapshot_id>/delete/": FORM,
-    "snapshots/<uuid:snapshot_id>/prove/": POST,
+    "snapshots/<uuid:snapshot_id>/verify/": POST,
     "snapshots/<uuid:snapshot_id>/restore/": FORM,
     "snapshots/<uuid:snapshot_id>/fetch/": POST,
-    "places/": READ,
-    "places/new/": FORM,
-    "places/<slug:name>/key/": FORM,
-    "places/<slug:name>/look/": {"post": LOOK},
-    "places/<slug:name>/remove/": FORM,
+    "destinations/": READ,
+    "destinations/new/": FORM,
+    "destinations/<slug:name>/key/": FORM,
+    "destinations/<slug:name>/check/": {"post": LOOK},
+    "destinations/<slug:name>/remove/": FORM,
     "clusters/<slug:name>/undo-restore/": FORM,
     "clusters/<slug:name>/recover/": FORM,
     # Hosts and operations
@@ -134,19 +139,22 @@ MATRIX = {
     "hosts/<slug:name>/accept-engine/": POST,
     "operations/": READ,
     "operations/<uuid:operation_id>/": READ,
-    **{f"operations/<uuid:operation_id>/{act}/": POST for act in TO_ONE},
+    **{
+        f"operations/<uuid:operation_id>/{act}/": POST
+        for act in ("cancel", "pause", "resume", "roll-back-member", "retry", "dismiss")
+    },
     "operations/dismiss/": {"post": Ask(CHANGE, {"newest": str(SOME)})},
     # Discovery
     "stores/": READ,
     "stores/new/": {"get": LOOK, "post": Ask(CHANGE, {"kind": "managed"})},
     "stores/new/preview/": {"post": LOOK},
     "stores/<slug:name>/": READ,
-    "stores/<slug:name>/look/": {"post": LOOK},
+    "stores/<slug:name>/check/": {"post": LOOK},
     "stores/<slug:name>/anonymous/": POST,
     "stores/<slug:name>/token/": POST,
     "stores/<slug:name>/delete/": FORM,
     "tokens/": READ,
-    "tokens/<uuid:token_id>/burn/": POST,
+    "tokens/<uuid:token_id>/revoke/": POST,
     "new": {"get": CHANGE, "put": CHANGE},
     "new/": {"get": CHANGE, "put": CHANGE},
     # REST
@@ -230,6 +238,8 @@ MATRIX = {
     "api/v1/docs/": READ,
     "api/v1/^.*$": dict.fromkeys(("get", *UNSAFE), LOOK),
 }
+# An old page path needs the same role as its current one.
+MATRIX |= {old: MATRIX[new] for old, new in RENAMED_PAGES.items()}
 # The admin site has its own rows, in tests/admin/test_roles.py.
 ELSEWHERE = "admin/"
 

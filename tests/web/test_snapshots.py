@@ -21,15 +21,15 @@ def kept(home, docker):
 
 def test_a_cluster_without_one_offers_the_first(visitor, docker):
     builders.cluster_row("a")
-    card = visitor.get("/clusters/a/").root.id("snapshots")
-    assert "There is no copy of its data yet." in card.text
+    card = visitor.get("/clusters/a/backups/").root.id("snapshots")
+    assert "No snapshots yet." in card.text
     page = visitor.post("/clusters/a/snapshots/take/")
     operation = Operation.objects.get(kind="snapshot")
     assert page.leads_to == f"/operations/{operation.pk}/"
 
 
 def test_the_newest_stand_on_the_page_of_their_cluster(visitor, kept):
-    text = visitor.get("/clusters/a/").root.id("snapshots").text
+    text = visitor.get("/clusters/a/backups/").root.id("snapshots").text
     assert "28,100 keys, revision 28114" in text
     assert "the same on all 3 members" in text
     assert "1 snapshot, " in text
@@ -44,14 +44,16 @@ def test_those_of_a_deleted_cluster_are_in_the_list(visitor, home):
 
 def test_who_may_only_look_is_offered_no_file(visitor, kept, ann):
     Restriction.objects.create(user=ann)
-    html = visitor.get("/clusters/a/").html
+    html = visitor.get("/clusters/a/backups/").html
     assert "revision 28114" in html
     assert f"/snapshots/{kept.pk}/" not in html
 
 
 def test_one_is_pinned_and_let_go(visitor, kept):
     path = f"/snapshots/{kept.pk}/pin/"
-    assert visitor.post(path, pinned="on", at="cluster").leads_to == "/clusters/a/"
+    assert (
+        visitor.post(path, pinned="on", at="cluster").leads_to == "/clusters/a/backups/"
+    )
     assert Snapshot.objects.get().pinned
     assert visitor.post(path, pinned="off").leads_to == "/snapshots/"
     assert not Snapshot.objects.get().pinned
@@ -59,7 +61,7 @@ def test_one_is_pinned_and_let_go(visitor, kept):
 
 def test_a_deletion_is_confirmed_and_says_when_nothing_is_left(visitor, kept):
     path = f"/snapshots/{kept.pk}/delete/"
-    assert "It is the only snapshot of this cluster." in visitor.get(path).text
+    assert "This is the only snapshot of this cluster." in visitor.get(path).text
     assert Snapshot.objects.get().deleted_at is None
     assert visitor.post(path).leads_to == "/snapshots/"
     assert Snapshot.objects.get().deleted_at
@@ -69,12 +71,12 @@ SCHEDULE = "/clusters/a/snapshots/schedule/"
 
 
 def test_an_old_cluster_is_offered_a_schedule(visitor, kept):
-    assert "Take them every hour" in visitor.get("/clusters/a/").text
+    assert "Set up a schedule…" in visitor.get("/clusters/a/backups/").text
     form = visitor.get(SCHEDULE)
     assert form.root.id("id_hourly").get("value") == "24"
     answers = {"hours": "1", "hourly": "24", "daily": "7", "weekly": "4"}
-    assert visitor.post(SCHEDULE, answers).leads_to == "/clusters/a/"
-    assert "One is taken every hour." in visitor.get("/clusters/a/").text
+    assert visitor.post(SCHEDULE, answers).leads_to == "/clusters/a/backups/"
+    assert "A snapshot is taken every hour." in visitor.get("/clusters/a/backups/").text
 
 
 def test_what_a_rule_deletes_is_shown_before_and_again_when_it_is_more(
@@ -92,7 +94,7 @@ def test_what_a_rule_deletes_is_shown_before_and_again_when_it_is_more(
     seen = asked.root.one("input", name="seen").get("value")
     stricter = visitor.post(SCHEDULE, answers, hourly="1", seen=seen)
     assert (stricter.status, SnapshotSchedule.objects.count()) == (422, 0)
-    assert visitor.post(SCHEDULE, answers, seen=seen).leads_to == "/clusters/a/"
+    assert visitor.post(SCHEDULE, answers, seen=seen).leads_to == "/clusters/a/backups/"
     assert SnapshotSchedule.objects.get().hourly == 2
 
 
@@ -105,7 +107,7 @@ def test_a_wrong_number_stands_at_its_field(visitor, kept):
 
 def test_the_deletion_of_a_cluster_says_that_its_snapshots_stay(visitor, kept):
     text = visitor.get("/clusters/a/delete/").text
-    assert "1 snapshot of its data stays on the panel's disk" in text
+    assert "1 snapshot is kept on the panel's disk" in text
 
 
 def test_one_is_restored_as_a_new_cluster(visitor, kept):

@@ -41,12 +41,12 @@ def sized(docker):
 
 def test_it_tells_what_defragmenting_gives_back_and_when_it_is_full(visitor, sized):
     sized()
-    card = visitor.get("/clusters/demo/").root.id("space")
+    card = visitor.get("/clusters/demo/members/").root.id("space")
     text = card.text.replace("\xa0", " ")
     for words in (
         "On disk 500.0 MB",
         "In use 100.0 MB",
-        "Free 400.0 MB",
+        "Reclaimable 400.0 MB",
         "Quota 2.0 GB",
     ):
         assert words in text
@@ -60,21 +60,21 @@ def test_it_tells_what_defragmenting_gives_back_and_when_it_is_full(visitor, siz
 
 def test_live_pages_get_it_anew(visitor, sized):
     sized()
-    assert "Last 24 hours" in visitor.get("/clusters/demo/", part="live").text
+    assert "Last 24 hours" in visitor.get("/clusters/demo/members/", part="live").text
 
 
 def test_a_line_stops_where_nobody_looked(visitor, sized):
     sized(samples=100)
     hours = timezone.now() - timedelta(hours=4), timezone.now() - timedelta(hours=2)
     SpaceSample.objects.filter(every=300, at__range=hours).delete()
-    card = visitor.get("/clusters/demo/").root.id("space")
+    card = visitor.get("/clusters/demo/members/").root.id("space")
     day = card.all("svg", role="img")[0].one("path", cls="in-use")["d"]
     assert day.count("M") == 2
 
 
 def test_without_a_quota_there_is_neither_a_bar_nor_an_end(visitor, sized):
     sized(quota=None)
-    card = visitor.get("/clusters/demo/").root.id("space")
+    card = visitor.get("/clusters/demo/members/").root.id("space")
     assert "Quota none" in card.text
     assert "at this pace" not in card.text
     assert not card.all("svg", cls="space-bar")
@@ -82,4 +82,4 @@ def test_without_a_quota_there_is_neither_a_bar_nor_an_end(visitor, sized):
 
 def test_before_anybody_looked_there_is_no_card(visitor, docker):
     builders.cluster_row("demo")
-    assert visitor.get("/clusters/demo/").root.id("space").has("hidden")
+    assert visitor.get("/clusters/demo/members/").root.id("space").has("hidden")

@@ -156,7 +156,7 @@ def test_a_store_that_is_there_already_is_remembered(visitor, outside):
     assert store.access.key == PEM.strip()
     shown = visitor.get("/stores/prod/").html
     assert "secret" not in shown
-    assert "with a login" in shown
+    assert "with credentials" in shown
     assert not Operation.objects.exists()
 
 
@@ -204,7 +204,7 @@ def test_secrets_are_never_written_back_into_the_form(visitor, outside):
 
 def test_the_plan_of_an_outside_store_is_a_look(visitor, outside):
     page = visitor.post("/stores/new/preview/", outside)
-    assert "checks whether it answers" in page.root.id("plan").text
+    assert "checks that it responds" in page.root.id("plan").text
     page = visitor.post("/stores/new/preview/", outside, name="Bad")
     assert "Fix: Name" in page.root.id("plan").text
 

@@ -150,7 +150,7 @@ def test_a_size_that_is_none_is_refused(visitor):
 
 def test_a_look_again_is_asked_of_a_worker(visitor):
     discovering.managed()
-    page = visitor.post("/stores/etcd-discovery/look/")
+    page = visitor.post("/stores/etcd-discovery/check/")
     assert (page.status, page.leads_to) == (302, "/stores/etcd-discovery/")
 
 
@@ -222,7 +222,7 @@ def test_the_live_part_of_a_store_has_its_state_and_its_tokens(visitor):
 def test_the_cluster_of_a_store_says_so_and_is_in_no_list(visitor):
     discovering.managed()
     page = visitor.get("/clusters/etcd-discovery/")
-    assert "This is a discovery store for v2" in page.text
+    assert "This cluster is a v2 discovery store" in page.text
     assert page.root.all("a", href="/stores/etcd-discovery/")
     assert "etcd-discovery" not in visitor.get("/").root.id("clusters").text
 
@@ -256,18 +256,18 @@ def test_a_fresh_token_can_be_burnt_and_no_other(visitor):
     store = discovering.managed()
     fresh, used = discovering.token(store), discovering.token(store, "used")
     page = visitor.get("/tokens/")
-    assert row(page, str(fresh.pk)).all("form", action=f"/tokens/{fresh.pk}/burn/")
+    assert row(page, str(fresh.pk)).all("form", action=f"/tokens/{fresh.pk}/revoke/")
     assert not row(page, str(used.pk)).all("form")
-    page = visitor.post(f"/tokens/{fresh.pk}/burn/")
+    page = visitor.post(f"/tokens/{fresh.pk}/revoke/")
     assert page.leads_to == "/stores/etcd-discovery/"
     assert DiscoveryToken.objects.get(pk=fresh.pk).state == "burnt"
-    page = visitor.post(f"/tokens/{used.pk}/burn/")
+    page = visitor.post(f"/tokens/{used.pk}/revoke/")
     assert page.status == 409
     assert "Only an unused token can be revoked" in page.text
 
 
 def test_a_token_that_is_not_there_can_not_be_burnt(visitor):
-    assert visitor.post(f"/tokens/{uuid.uuid4()}/burn/").status == 404
+    assert visitor.post(f"/tokens/{uuid.uuid4()}/revoke/").status == 404
 
 
 def test_a_stranger_changes_no_store(stranger):

@@ -40,8 +40,8 @@ def test_it_leads_to_what_can_be_done_with_it(visitor, local):
 def test_one_with_a_login_is_not_tested_and_says_why(visitor, local):
     page = visitor.post(PATH, name="", file=named(sample("3.6-login")))
     text = visitor.get(page.leads_to).text
-    assert "Its login is on, so the panel cannot test it." in text
-    assert "Test it now" not in text
+    assert "so the panel cannot verify it." in text
+    assert "Verify now" not in text
     refused = visitor.post(f"/snapshots/{Snapshot.objects.get().pk}/prove/")
     assert (refused.status, Operation.objects.count()) == (409, 0)
     assert "wants a login" in refused.text

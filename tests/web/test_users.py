@@ -40,7 +40,7 @@ def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger)
     assert entered.leads_to == "/"
     assert "May look" in stranger.get("/account/").text
     again = Visitor().get(path)
-    assert "This link was used before, or has expired." in again.text
+    assert "This link has already been used or has expired." in again.text
     assert again.status == 200
 
 

@@ -1,12 +1,12 @@
-// Keeps "3 s ago" and running clocks up to date, by the panel's clock.
+// Updates relative times and running durations, using the server's clock.
 
-const say = document.body.dataset;
-const skew = Date.parse(say.now) - Date.now() || 0;
+const messages = document.body.dataset;
+const skew = Date.parse(messages.now) - Date.now() || 0;
 const units = [
-  [86400, say.sayD],
-  [3600, say.sayH],
-  [60, say.sayMin],
-  [1, say.sayS],
+  [86400, messages.sayD],
+  [3600, messages.sayH],
+  [60, messages.sayMin],
+  [1, messages.sayS],
 ];
 
 function rough(seconds) {
@@ -14,7 +14,7 @@ function rough(seconds) {
   return words.replace("{n}", Math.floor(seconds / size));
 }
 
-// Two units, as the server writes it.
+// Two units, in the server's format.
 function span(seconds) {
   if (seconds < 60) return rough(seconds);
   const at = units.findIndex(([unit]) => seconds >= unit);
@@ -33,14 +33,14 @@ function tick() {
   const now = Date.now() + skew;
   const since = (moment) => Math.max(0, (now - Date.parse(moment)) / 1000);
   for (const time of document.querySelectorAll("time[data-ago]")) {
-    write(time, say.sayAgo.replace("{age}", rough(since(time.dateTime))));
+    write(time, messages.sayAgo.replace("{age}", rough(since(time.dateTime))));
   }
   for (const clock of document.querySelectorAll("[data-since]")) {
     write(clock, span(since(clock.dataset.since)));
   }
 }
 
-export function keepAges() {
+export function updateAges() {
   setInterval(tick, 1000);
   document.addEventListener("visibilitychange", tick);
 }

@@ -1,9 +1,9 @@
-// Says a sentence to those who listen to the page.
+// Announces a message to screen readers.
 
 export function announce(words) {
-  const place = document.getElementById("announcement");
-  place.textContent = "";
+  const element = document.getElementById("announcement");
+  element.textContent = "";
   setTimeout(() => {
-    place.textContent = words;
+    element.textContent = words;
   }, 50);
 }

@@ -1,7 +1,7 @@
 // Keeps the plan of a cluster change in step with the form. The server refuses a
 // confirmation whose plan is out of date, so correctness does not depend on this script.
 
-import { ask } from "./connection.js";
+import { fetchFragment } from "./connection.js";
 import { apply } from "./fragments.js";
 
 const TYPING = 250;
@@ -26,7 +26,7 @@ async function refresh() {
   const { signal } = request;
   const body = new FormData(form);
   body.set("intent", "plan");
-  const html = await ask(`${form.action}?part=live`, { method: "POST", body, signal });
+  const html = await fetchFragment(`${form.action}?part=live`, { method: "POST", body, signal });
   if (signal.aborted) return;
   if (html === null) {
     schedule(RETRY);

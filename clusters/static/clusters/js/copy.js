@@ -1,4 +1,4 @@
-// Copies what stands in an element, also where the browser has no clipboard (plain http).
+// Copy buttons, with a fallback for plain HTTP, which has no Clipboard API.
 
 import { announce } from "./announce.js";
 
@@ -8,7 +8,7 @@ function textOf(source) {
   return lines.map((line) => [...line.children].map((part) => part.textContent).join("  ")).join("\n");
 }
 
-// What is folded away can not be selected: its text goes through a field of its own.
+// Collapsed text cannot be selected, so it is copied from a temporary field.
 function copyBySelection(text) {
   const field = document.createElement("textarea");
   const before = document.activeElement;
@@ -32,7 +32,7 @@ async function copy(source) {
   }
 }
 
-export function offerCopies() {
+export function enableCopyButtons() {
   document.addEventListener("click", async (event) => {
     const button = event.target.closest("[data-copy]");
     if (!button) return;

@@ -1,8 +1,8 @@
-// A form with a plan: the plan follows what is typed, then the hosts are looked at.
+// Forms with a live plan: updates the plan on input, then runs the host checks.
 
-import { ask } from "./connection.js";
+import { fetchFragment } from "./connection.js";
 import { apply } from "./fragments.js";
-import { followLinks, leadTo, markWrong } from "./problems.js";
+import { followLinks, focusProblem, markInvalid } from "./problems.js";
 
 const TYPING = 300;
 const QUIET = 1000;
@@ -10,34 +10,34 @@ const POLL = 400;
 
 const form = document.querySelector("[data-create]");
 const check = document.getElementById("check");
-let asking = new AbortController();
+let request = new AbortController();
 let typing = 0;
 let quiet = 0;
 let checked = "";
 let changes = 0;
-let judged = 0; // so many of the changes the page's problems and plan know of
+let previewedChanges = 0; // the number of changes that the displayed plan and errors reflect
 
 const fingerprint = () => document.getElementById("plan").dataset.fingerprint ?? "";
 const wait = (time) => new Promise((resolve) => setTimeout(resolve, time));
 
 function post(address) {
-  return ask(address, { method: "POST", body: new FormData(form), signal: asking.signal });
+  return fetchFragment(address, { method: "POST", body: new FormData(form), signal: request.signal });
 }
 
 async function preview() {
-  asking.abort();
-  clearTimeout(quiet); // the plan shown is of what was typed before
+  request.abort();
+  clearTimeout(quiet); // the displayed plan is stale
   const mine = new AbortController();
   const sent = changes;
-  asking = mine;
+  request = mine;
   const html = await post(form.dataset.preview);
   if (html === null) {
-    if (!mine.signal.aborted) schedule(QUIET); // the plan shown is not of what is typed
+    if (!mine.signal.aborted) schedule(QUIET); // retry: the displayed plan is stale
     return;
   }
   apply(html);
-  judged = sent;
-  markWrong();
+  previewedChanges = sent;
+  markInvalid();
   planCheck();
   const again = document.getElementById("plan").dataset.again;
   if (again) schedule(Number(again) * 1000);
@@ -54,16 +54,16 @@ function typed() {
   schedule(TYPING);
 }
 
-// A look at the hosts costs something: only of a whole plan, once, when typing has stopped.
+// Host checks are expensive: run them once per valid plan, after typing stops.
 function planCheck() {
   if (!form.dataset.check) return;
   clearTimeout(quiet);
   check.hidden = !fingerprint();
   check.classList.toggle("old", checked !== fingerprint());
-  if (fingerprint() && checked !== fingerprint()) quiet = setTimeout(look, QUIET);
+  if (fingerprint() && checked !== fingerprint()) quiet = setTimeout(runCheck, QUIET);
 }
 
-async function look() {
+async function runCheck() {
   clearTimeout(quiet);
   if (!fingerprint()) return;
   const mine = fingerprint();
@@ -71,35 +71,35 @@ async function look() {
   let begun = false;
   checked = mine;
   while (isWanted()) {
-    const html = await (begun ? ask(check.dataset.poll) : post(form.dataset.check));
+    const html = await (begun ? fetchFragment(check.dataset.poll) : post(form.dataset.check));
     if (!isWanted()) return;
     if (html !== null) {
       apply(html);
       check.classList.remove("old");
       if (!check.dataset.poll) {
-        preview(); // the button says what the check has found
+        preview(); // update the submit button with the check's result
         return;
       }
       begun = true;
     }
-    await wait(html === null ? QUIET : POLL); // an answer may get lost
+    await wait(html === null ? QUIET : POLL); // a request may fail
   }
 }
 
-// What is known to be wrong is not sent; what was typed since may have mended it.
+// Block a form with known errors, unless later input may have fixed them.
 function blocked(event) {
   const isCreate = event.submitter?.value === "create";
-  return isCreate && judged === changes && document.querySelector("#create [data-fix]")?.dataset.fix;
+  return isCreate && previewedChanges === changes && document.querySelector("#create [data-fix]")?.dataset.fix;
 }
 
 function send(event) {
   if (event.submitter?.hasAttribute("data-check-now")) {
     event.preventDefault();
     checked = "";
-    look();
+    runCheck();
   } else if (blocked(event)) {
     event.preventDefault();
-    leadTo(blocked(event));
+    focusProblem(blocked(event));
   } else if (form.dataset.sent) {
     event.preventDefault();
   } else {
@@ -113,7 +113,7 @@ function forgetSending() {
   for (const button of form.querySelectorAll("[aria-disabled]")) button.removeAttribute("aria-disabled");
 }
 
-// Somebody may have typed before this script was there.
+// The user may have typed before this script was loaded.
 function wasTyped() {
   return [...form.elements].some((field) => "defaultValue" in field && field.value !== field.defaultValue);
 }

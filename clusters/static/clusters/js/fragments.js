@@ -1,5 +1,5 @@
-// Puts what the server sent in place of what is on the page, and leaves alone what is the
-// same: focus, selection, scrolling and opened parts stay.
+// Morphs the page into the HTML from the server. Unchanged nodes are kept, which preserves
+// focus, selection, scroll position and open <details>.
 
 const keyOf = (node) => node.id || node.dataset?.key || "";
 const alike = (one, other) => one.nodeName === other.nodeName && keyOf(one) === keyOf(other);
@@ -44,13 +44,13 @@ export function morph(old, fresh) {
   copyChildren(old, fresh);
 }
 
-// Each element of the answer that has an ID replaces the one of the page. Answers the parsed
-// answer, for whoever looks for more in it.
+// Updates each page element whose ID matches a top-level element of the response.
+// Returns the parsed response.
 export function apply(html) {
-  const answer = new DOMParser().parseFromString(html, "text/html");
-  for (const fresh of [...answer.body.children]) {
+  const response = new DOMParser().parseFromString(html, "text/html");
+  for (const fresh of [...response.body.children]) {
     const old = fresh.id && document.getElementById(fresh.id);
     if (old) morph(old, fresh);
   }
-  return answer;
+  return response;
 }

@@ -1,4 +1,4 @@
-// A file that the panel would turn away unread is not sent to it.
+// Rejects oversized files before they are uploaded.
 
 for (const input of document.querySelectorAll("input[data-most]")) {
   const note = document.getElementById(input.getAttribute("aria-describedby"));

@@ -1,15 +1,15 @@
-// Keeps a page up to date while somebody looks at it.
+// Polls for updates while the page is visible.
 
-import { ask, partOfThisPage } from "./connection.js";
+import { fetchFragment, fragmentUrl } from "./connection.js";
 import { apply } from "./fragments.js";
 
-// What the tab says, where it changes with the page.
+// Updates the browser tab's title on pages where it changes.
 function showTitle(root) {
   const { title } = root.querySelector("[data-title]")?.dataset ?? {};
   if (title && document.title !== title) document.title = title;
 }
 
-export function watchLive() {
+export function pollForUpdates() {
   const root = document.querySelector("[data-live]");
   if (!root) return;
   const every = Number(root.dataset.every) * 1000;
@@ -18,12 +18,12 @@ export function watchLive() {
 
   const again = () => {
     clearTimeout(timer);
-    timer = setTimeout(look, every * Math.min(1 + failures, 5));
+    timer = setTimeout(poll, every * Math.min(1 + failures, 5));
   };
-  const look = async () => {
+  const poll = async () => {
     clearTimeout(timer);
     if (document.hidden) return;
-    const html = await ask(partOfThisPage());
+    const html = await fetchFragment(fragmentUrl());
     failures = html === null ? failures + 1 : 0;
     if (html !== null) {
       apply(html);
@@ -31,6 +31,6 @@ export function watchLive() {
     }
     again();
   };
-  document.addEventListener("visibilitychange", () => document.hidden || look());
+  document.addEventListener("visibilitychange", () => document.hidden || poll());
   again();
 }

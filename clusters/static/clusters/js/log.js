@@ -1,4 +1,4 @@
-// The log as a terminal: follow its end, choose a level, search, never a line twice.
+// The operation log: follow, filter by level, search, and skip duplicate lines.
 
 const list = document.getElementById("log");
 const template = document.getElementById("log-line");
@@ -32,7 +32,7 @@ function markWords(line, wanted) {
   }
 }
 
-function sift(line, wanted) {
+function filterLine(line, wanted) {
   const fits = line.textContent.toLowerCase().includes(wanted);
   line.hidden = !fits || (ranks[line.dataset.level] ?? 0) < ranks[level.value];
   if (wanted && marks && !line.hidden) markWords(line, wanted);
@@ -40,15 +40,15 @@ function sift(line, wanted) {
 
 function count(wanted) {
   const shown = list.querySelectorAll("li:not([hidden])").length;
-  const isSifted = wanted || level.value !== "info";
-  found.textContent = isSifted ? `${shown} / ${list.children.length}` : "";
-  none.hidden = shown > 0 || !isSifted;
+  const isFiltered = wanted || level.value !== "info";
+  found.textContent = isFiltered ? `${shown} / ${list.children.length}` : "";
+  none.hidden = shown > 0 || !isFiltered;
 }
 
-function siftAll() {
+function filterAll() {
   marks?.clear();
   const wanted = search.value.trim().toLowerCase();
-  for (const line of list.children) sift(line, wanted);
+  for (const line of list.children) filterLine(line, wanted);
   count(wanted);
   if (isFollowing()) list.scrollTop = list.scrollHeight;
 }
@@ -59,12 +59,12 @@ function add(element) {
   last = number;
   list.append(element);
   const wanted = search.value.trim().toLowerCase();
-  sift(element, wanted);
+  filterLine(element, wanted);
   if (wanted || level.value !== "info") count(wanted);
   if (isFollowing()) list.scrollTop = list.scrollHeight;
 }
 
-// A line as the event stream brings it.
+// Adds a line from the event stream.
 export function addEvent(line) {
   const element = template.content.firstElementChild.cloneNode(true);
   element.dataset.number = line.number;
@@ -76,14 +76,14 @@ export function addEvent(line) {
   add(element);
 }
 
-// Lines as a part of the page brings them.
+// Adds lines from a polled fragment.
 export function addElements(elements) {
   for (const element of elements) add(document.adoptNode(element));
 }
 
 if (marks) CSS.highlights.set("log-search", marks);
-search.addEventListener("input", siftAll);
-level.addEventListener("change", siftAll);
+search.addEventListener("input", filterAll);
+level.addEventListener("change", filterAll);
 follow.addEventListener("click", () => setFollowing(!isFollowing()));
 list.addEventListener("scroll", () => {
   if (isFollowing() !== isAtEnd()) follow.setAttribute("aria-pressed", String(isAtEnd()));

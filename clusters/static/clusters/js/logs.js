@@ -1,4 +1,4 @@
-// The newest line of a log is at its end: whoever opens it sees that first.
+// Scrolls a log excerpt into view when it is expanded.
 
 export function showNewestLines() {
   const show = (event) => {

@@ -1,6 +1,6 @@
-// Menus close when one leaves them.
+// Closes menus on an outside click or Escape.
 
-export function tameMenus() {
+export function closeMenusOnLeave() {
   const close = (but) => {
     for (const menu of document.querySelectorAll("details.menu[open]")) {
       if (!menu.contains(but)) menu.open = false;

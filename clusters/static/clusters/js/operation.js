@@ -1,8 +1,8 @@
-// An operation while it runs: lines come by the event stream, steps are asked for when it
-// rings, and when there is no stream the page asks by itself.
+// The page of a running operation. Log lines arrive on the event stream, and a progress event
+// reloads the steps. Without a stream, the page polls.
 
 import { announce } from "./announce.js";
-import { ask, partOfThisPage } from "./connection.js";
+import { fetchFragment, fragmentUrl } from "./connection.js";
 import { apply } from "./fragments.js";
 import { addElements, addEvent, lastNumber } from "./log.js";
 
@@ -14,7 +14,7 @@ const TRY_AGAIN = 5000;
 const root = document.querySelector("[data-operation]");
 const state = document.getElementById("operation");
 let stream = null;
-let isAsking = false;
+let isFetching = false;
 let isWanted = false;
 let timer = 0;
 let due = Infinity;
@@ -22,8 +22,8 @@ let due = Infinity;
 const isOver = () => "over" in state.dataset;
 const hasStream = () => stream?.readyState === EventSource.OPEN;
 
-// A stream that breaks off again and again brings the next question nearer, never further.
-function sleepThenAsk() {
+// Never postpone a scheduled poll, or a flapping stream would prevent polling.
+function schedulePoll() {
   const delay = hasStream() ? ANYWAY : WITHOUT_STREAM;
   if (isOver() || due <= Date.now() + delay) return;
   clearTimeout(timer);
@@ -36,22 +36,22 @@ function sleepThenAsk() {
 
 async function refresh() {
   isWanted = true;
-  if (isAsking) return;
-  isAsking = true;
+  if (isFetching) return;
+  isFetching = true;
   while (isWanted) {
     isWanted = false;
-    const html = await ask(partOfThisPage({ after: lastNumber() }));
+    const html = await fetchFragment(fragmentUrl({ after: lastNumber() }));
     if (html !== null) show(html);
     await new Promise((resolve) => setTimeout(resolve, BETWEEN));
   }
-  isAsking = false;
-  sleepThenAsk();
+  isFetching = false;
+  schedulePoll();
 }
 
 function show(html) {
   const wasOver = isOver();
-  const answer = apply(html);
-  addElements([...answer.getElementById("new-lines").children]);
+  const response = apply(html);
+  addElements([...response.getElementById("new-lines").children]);
   if (!isOver() || wasOver) return;
   stream?.close();
   announce(`${root.dataset.sayOver} ${state.dataset.word}`);
@@ -67,13 +67,13 @@ function listen() {
   });
   stream.addEventListener("open", refresh);
   stream.addEventListener("error", () => {
-    sleepThenAsk();
+    schedulePoll();
     if (stream.readyState === EventSource.CLOSED && !isOver()) setTimeout(listen, TRY_AGAIN);
   });
 }
 
 if (!isOver()) {
   listen();
-  sleepThenAsk();
+  schedulePoll();
   document.addEventListener("visibilitychange", () => document.hidden || isOver() || refresh());
 }

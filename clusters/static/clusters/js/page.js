@@ -1,16 +1,16 @@
-// What every page has: it says that scripts run, and starts the small helpers.
+// Entry point of every page: marks JavaScript as available and starts the shared behaviors.
 
-import { keepAges } from "./ages.js";
-import { offerCopies } from "./copy.js";
-import { watchLive } from "./live.js";
+import { updateAges } from "./ages.js";
+import { enableCopyButtons } from "./copy.js";
+import { pollForUpdates } from "./live.js";
 import { showNewestLines } from "./logs.js";
-import { tameMenus } from "./menus.js";
+import { closeMenusOnLeave } from "./menus.js";
 import { switchTheme } from "./theme.js";
 
 document.documentElement.classList.add("scripted");
-keepAges();
-offerCopies();
+updateAges();
+enableCopyButtons();
 showNewestLines();
-tameMenus();
+closeMenusOnLeave();
 switchTheme();
-watchLive();
+pollForUpdates();

@@ -1,4 +1,4 @@
-// Leads to what has to be fixed: opens what is closed around it, and puts the cursor there.
+// Navigates to form errors: expands the enclosing sections and focuses the field.
 
 const form = document.querySelector("[data-create]");
 let known = wrongNotes();
@@ -15,25 +15,25 @@ function unfold(element) {
   for (let box = element.closest("details"); box; box = box.parentElement.closest("details")) box.open = true;
 }
 
-// What a person has to change: a box to tick, else the field that the notes belong to.
-function fieldOf(place) {
-  const box = place.querySelector("input[name=accept]:not(:checked)");
-  const described = form.querySelector(`[aria-describedby~="${place.id}"]`);
-  if (box || described?.nodeName !== "FIELDSET") return box ?? described ?? place;
-  return described.querySelector("input:checked:enabled") ?? described.querySelector("input:enabled") ?? place;
+// Returns the control to fix: an unchecked warning, or else the field with the error.
+function fieldOf(element) {
+  const box = element.querySelector("input[name=accept]:not(:checked)");
+  const described = form.querySelector(`[aria-describedby~="${element.id}"]`);
+  if (box || described?.nodeName !== "FIELDSET") return box ?? described ?? element;
+  return described.querySelector("input:checked:enabled") ?? described.querySelector("input:enabled") ?? element;
 }
 
-export function leadTo(id) {
-  const place = document.getElementById(id);
-  if (!place) return;
-  unfold(place);
-  const field = fieldOf(place);
+export function focusProblem(id) {
+  const element = document.getElementById(id);
+  if (!element) return;
+  unfold(element);
+  const field = fieldOf(element);
   field.focus({ preventScroll: true });
-  (field === place ? place : field.closest(".field") ?? field).scrollIntoView({ block: "nearest" });
+  (field === element ? element : field.closest(".field") ?? field).scrollIntoView({ block: "nearest" });
 }
 
-// Fields with an error are marked; what is closed opens when a new one comes within it.
-export function markWrong() {
+// Marks invalid fields, and expands a section when a new error appears in it.
+export function markInvalid() {
   for (const input of form.querySelectorAll("[aria-describedby]")) {
     if (notesOf(input)?.querySelector("[data-wrong]")) input.setAttribute("aria-invalid", "true");
     else input.removeAttribute("aria-invalid");
@@ -48,6 +48,6 @@ export function followLinks() {
     const link = event.target.closest("a[href^='#']");
     if (!link) return;
     event.preventDefault();
-    leadTo(link.getAttribute("href").slice(1));
+    focusProblem(link.getAttribute("href").slice(1));
   });
 }

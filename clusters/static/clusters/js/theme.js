@@ -1,6 +1,6 @@
 // Switches between light and dark without loading the page, so that no input is lost.
 
-// One after the other: whichever answer came last would decide.
+// Save in sequence, because the last response sets the cookie.
 let saving = Promise.resolve();
 
 export function switchTheme() {
@@ -11,9 +11,9 @@ export function switchTheme() {
     const chosen = event.submitter;
     const body = new FormData(form, chosen);
     document.documentElement.dataset.theme = form.dataset.themeSwitch = chosen.value;
-    // The style sheet shows the button that is next.
+    // CSS now shows a different button, which takes the focus.
     [...form.querySelectorAll("button")].find((button) => button.offsetParent)?.focus();
-    // It outlives the page, should somebody leave at once.
+    // keepalive completes the request even if the user leaves the page.
     const choice = { method: "POST", body, redirect: "manual", keepalive: true };
     saving = saving.then(() => fetch(form.action, choice)).catch(() => {});
   });

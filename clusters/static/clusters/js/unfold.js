@@ -1,4 +1,4 @@
-// A link to a part of the page opens what it is folded in: not every browser does.
+// Expands the <details> around a link target; not every browser does.
 
 const unfold = () => {
   const part = document.getElementById(decodeURIComponent(location.hash.slice(1)));

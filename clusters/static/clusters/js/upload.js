@@ -1,11 +1,11 @@
-// Sends a snapshot and shows how much of it has arrived.
+// Uploads a snapshot with a progress bar.
 
 import { apply } from "./fragments.js";
 
 const INVALID = 422;
-// What the panel needs to say what a file is.
+// The number of bytes that the server needs to identify a file type.
 const BEGINNING = 65536;
-// Offset and signature of the formats that the panel reads (snapshots/strangers.py).
+// Offset and signature of each format that the server accepts.
 const SIGNATURES = [
   [16, "\xed\xda\x0c\xed"], // etcd's database
   [0, "\x1f\x8b"], // gzip
@@ -25,8 +25,8 @@ async function mayBeSnapshot(file) {
   return SIGNATURES.some(([offset, signature]) => head.startsWith(signature, offset));
 }
 
-// Of anything else the beginning is enough for a refusal that says what it is.
-async function answers() {
+// For other files, send only the start: enough for an error that names the file type.
+async function formData() {
   const body = new FormData(form);
   const file = body.get("file");
   if (!(await mayBeSnapshot(file))) body.set("file", file.slice(0, BEGINNING), file.name);
@@ -55,7 +55,7 @@ function ended(request) {
     settle(false);
     part("[aria-invalid]")?.focus();
   } else if (request.status === 200) {
-    location.assign(request.responseURL); // what can be done with it now
+    location.assign(request.responseURL); // the restore page
   } else {
     settle(true);
   }
@@ -70,5 +70,5 @@ form.addEventListener("submit", async (event) => {
   request.addEventListener("load", () => ended(request));
   request.addEventListener("error", () => settle(true));
   request.open("POST", `${form.action}?part=live`);
-  request.send(await answers());
+  request.send(await formData());
 });

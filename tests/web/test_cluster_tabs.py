@@ -1,0 +1,184 @@
+"""The cluster page's tabs, heading, banner, Actions menu and Connect drawer."""
+
+import subprocess
+
+import pytest
+from django.utils import timezone
+
+from clusters import queries
+from clusters.core.health import MemberStatus
+from clusters.models import Cluster, Observation, Restriction
+from clusters.queries.client_commands import client_commands
+from tests import builders
+from tests.web.test_cluster import seen
+from tests.web.test_cluster_login import observe
+from tests.web.test_clusters import watched
+from tests.web.test_operation import step
+
+TABS = {
+    "Overview": "/clusters/demo/",
+    "Members": "/clusters/demo/members/",
+    "Backups": "/clusters/demo/backups/",
+    "Security": "/clusters/demo/security/",
+    "Activity": "/clusters/demo/activity/",
+    "Settings": "/clusters/demo/settings/",
+}
+
+
+@pytest.fixture
+def cluster(docker):
+    row = builders.observed(builders.cluster_row("demo", version="3.6.17"))
+    builders.end(builders.operation_row("demo"))
+    watched(row, [MemberStatus.STARTED] * 3, 3)
+    return row
+
+
+def links(element):
+    return [link["href"] for link in element.all("a")]
+
+
+def banners(visitor):
+    """Return the one banner of each tab."""
+    return [visitor.get(path).root.one(cls="banner") for path in TABS.values()]
+
+
+def record_restore(cluster):
+    cluster.earlier = {
+        "spec": cluster.to_spec().as_json(),
+        "since": timezone.now().isoformat(),
+        "snapshot": builders.snapshot_row("demo").key,
+    }
+    cluster.save()
+
+
+@pytest.mark.parametrize(("title", "path"), TABS.items())
+def test_each_tab_has_the_heading_and_content(visitor, cluster, title, path):
+    root = visitor.get(path).root
+    assert root.one("h1").text == "demo"
+    assert "healthy" in root.id("cluster-heading").text
+    assert root.id("connect").has("popover")
+    assert root.id("actions-menu")
+    assert not root.all(cls="banner")
+    tabs = root.id("cluster-tabs")
+    assert set(links(tabs)) == set(TABS.values())
+    assert {a.text for a in tabs.all("a", **{"aria-current": "page"})} == {title}
+    assert root.id(f"tab-{title.lower()}").text
+
+
+@pytest.mark.parametrize("path", TABS.values())
+def test_a_live_update_replaces_the_whole_tab(visitor, cluster, path):
+    def elements(root):
+        return [(element.tag, element.get("id")) for element in root.walk()]
+
+    live = visitor.get(path).root.one("div", **{"data-live": ""})
+    assert elements(visitor.get(path, part="live").root) == elements(live)
+
+
+@pytest.mark.parametrize("path", TABS.values())
+def test_a_viewer_is_offered_only_what_a_viewer_may_open(visitor, cluster, ann, path):
+    record_restore(cluster)
+    Restriction.objects.create(user=ann)
+    page = visitor.get(path).root.id("cluster")
+    assert not page.all("form")
+    for link in set(links(page)):
+        assert visitor.get(link).status == 200, link
+
+
+@pytest.mark.parametrize("name", ["members", "backups", "settings", "destinations"])
+def test_a_cluster_can_be_named_like_a_tab(visitor, docker, name):
+    builders.cluster_row(name)
+    for path in (f"/clusters/{name}/", f"/clusters/{name}/members/"):
+        assert visitor.get(path).root.one("h1").text == name
+
+
+@pytest.mark.parametrize(
+    ("action", "values", "field", "expected"),
+    [
+        ("automatic-repair", {"hands_off": "on"}, "hands_off", True),
+        ("replace-after", {"minutes": "15"}, "replace_after", 15),
+        ("free-space-days", {"days": "7"}, "free_space_days", 7),
+    ],
+)
+def test_a_setting_is_saved_from_a_page_that_predates_another_change(
+    visitor, cluster, action, values, field, expected
+):
+    path = f"/clusters/demo/{action}/"
+    form = visitor.get(TABS["Settings"]).root.one("form", action=path)
+    hidden = {each["name"]: each["value"] for each in form.all("input")}
+    Cluster.objects.update(generation=7)
+    assert visitor.post(path, hidden | values).leads_to == TABS["Settings"]
+    assert getattr(Cluster.objects.get(), field) == expected
+
+
+def test_the_actions_menu_has_restore_and_one_entry_for_space(visitor, cluster):
+    menu = visitor.get(TABS["Overview"]).root.id("actions-menu")
+    entries = {link.text: link["href"] for link in menu.all("a")}
+    assert entries["Restore…"] == "/clusters/demo/backups/#snapshots"
+    steps = [f"/clusters/demo/{s}/" for s in ("compact", "defragment", "clear-alarms")]
+    assert entries["Compact and defragment…"] == "/clusters/demo/free-space/"
+    assert not set(steps) & set(entries.values())
+    assert set(steps) <= set(links(visitor.get(TABS["Members"]).root.id("space")))
+
+
+def test_the_banner_shows_the_most_urgent_thing_on_every_tab(visitor, cluster):
+    record_restore(cluster)
+    for banner in banners(visitor):
+        assert links(banner) == ["/clusters/demo/undo-restore/"]
+
+    seen(cluster)
+    for banner in banners(visitor):
+        assert links(banner) == ["/clusters/demo/members/#member-etcd3"]
+    backups = visitor.get(TABS["Backups"]).root.id("snapshots")
+    assert "/clusters/demo/undo-restore/" in links(backups)
+
+    upgrade = builders.operation_row("demo", "upgrade")
+    step(upgrade, "stop_member", "etcd1", "succeeded")
+    step(upgrade, "start_member", "etcd1")
+    for banner in banners(visitor):
+        assert "Upgrade demo · 1 of 2 steps done" in banner.text
+        assert links(banner) == [f"/operations/{upgrade.pk}/"]
+
+    upgrade.paused_at, upgrade.pause_actor = timezone.now(), "ann"
+    upgrade.save()
+    for banner in banners(visitor):
+        assert "Upgrade demo · paused by ann" in banner.text
+        assert links(banner) == [f"/operations/{upgrade.pk}/"]
+
+
+def test_a_running_snapshot_gets_no_banner(visitor, cluster):
+    builders.operation_row("demo", "snapshot")
+    assert not visitor.get(TABS["Overview"]).root.all(cls="banner")
+
+
+def test_the_activity_tab_pages_through_this_cluster_only(visitor, cluster):
+    builders.operation_row("demo-2")
+    for _ in range(queries.operations.PAGE_SIZE):
+        builders.end(builders.operation_row("demo", "snapshot"))
+    first = visitor.get(TABS["Activity"]).root.id("operations")
+    older = visitor.get(links(first.one("nav"))[0]).root.id("tab-activity")
+    assert "demo-2" not in first.text
+    assert [a.text for a in older.one("tbody").all("a")] == ["Create demo"]
+
+
+def test_the_docker_commands_avoid_a_member_that_is_down(cluster):
+    Observation.keep("unreachable", {}, member=cluster.members.get(name="etcd1"))
+    commands = client_commands(queries.cluster_page("demo"))
+    assert commands.docker.startswith("docker exec demo-etcd2 etcdctl put")
+
+
+def test_the_commands_log_in_if_authentication_is_enabled(cluster):
+    observe(cluster, wants_login=True)
+    commands = client_commands(queries.cluster_page("demo"))
+    assert "docker exec -it demo-etcd1 etcdctl --user=root get hello" in commands.docker
+    assert commands.etcdctl.count("--user=root") == 2
+
+
+def test_the_commands_for_processes_need_no_etcdctl_on_the_path(db):
+    builders.cluster_row("demo", host=builders.host_row("local", "process"))
+    commands = client_commands(queries.cluster_page("demo"))
+    executable = commands.etcdctl.partition(" --endpoints")[0]
+    version = subprocess.check_output(
+        ["/bin/sh", "-c", f"{executable} version"], env={"PATH": ""}, text=True
+    )
+    assert version.startswith("etcdctl version")
+    assert commands.docker == ""
