@@ -126,6 +126,8 @@ def test_the_banner_shows_the_most_urgent_thing_on_every_tab(visitor, cluster):
         assert links(banner) == ["/clusters/demo/undo-restore/"]
 
     seen(cluster)
+    down = cluster.members.get(name="etcd3")
+    Observation.keep("unreachable", {"serves": False}, member=down)
     for banner in banners(visitor):
         assert links(banner) == ["/clusters/demo/members/#member-etcd3"]
     backups = visitor.get(TABS["Backups"]).root.id("snapshots")
