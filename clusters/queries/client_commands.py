@@ -48,7 +48,7 @@ def _executable(cluster: ClusterPage) -> str:
     An installed panel brings one along, but not on the user's PATH.
     """
     bundled = Path(sysconfig.get_path("scripts")) / "etcdctl"
-    if cluster.host_kind == HostKind.PROCESS and bundled.is_file():
+    if HostKind(cluster.host_kind).capabilities.local and bundled.is_file():
         return shlex.quote(str(bundled))
     return "etcdctl"
 
