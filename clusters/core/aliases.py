@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from clusters.core.errors import Problem
 from clusters.core.names import default_member_names, instance_name
 from clusters.core.request import ClusterRequest, HostOffer
-from clusters.core.spec import HostKind
 from clusters.core.text import Text, say
 
 FIELD = "member_aliases"
@@ -35,7 +34,7 @@ def alias_problems(
     """Names that lead nowhere, or to another member than the one they stand for."""
     if not request.member_aliases:
         return
-    if any(offers[h].kind == HostKind.PROCESS for h in request.hosts if h in offers):
+    if any(not offers[h].capabilities.networks for h in request.hosts if h in offers):
         text = say("Processes on this machine have no network of their own.")
         yield _problem("aliases_on_processes", text)
     count = request.size + request.extra_members

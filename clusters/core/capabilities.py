@@ -26,6 +26,8 @@ class HostCapabilities:
     resource_limits: bool
     # Members always run on the panel's own machine.
     local: bool
+    # A host with no address or with a socket address is on the panel's machine.
+    local_by_socket: bool
     # Inspecting a volume shows whether it holds data, without its instance.
     readable_volumes: bool
 
@@ -38,6 +40,7 @@ PROCESS_HOST = HostCapabilities(
     restarts_members=False,
     resource_limits=False,
     local=True,
+    local_by_socket=False,
     readable_volumes=True,
 )
 DOCKER_HOST = HostCapabilities(
@@ -48,6 +51,7 @@ DOCKER_HOST = HostCapabilities(
     restarts_members=True,
     resource_limits=True,
     local=False,
+    local_by_socket=True,
     readable_volumes=False,
 )
 MEMORY_HOST = HostCapabilities(
@@ -58,5 +62,6 @@ MEMORY_HOST = HostCapabilities(
     restarts_members=True,
     resource_limits=True,
     local=False,
+    local_by_socket=False,
     readable_volumes=False,
 )

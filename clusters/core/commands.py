@@ -23,7 +23,7 @@ EMPTY = (
 def commands_of(spec: ClusterSpec, *, repository: str = "") -> tuple[str, ...]:
     """The lines of a shell script that creates what is missing and changes nothing
     else."""
-    if spec.in_containers:
+    if spec.capabilities.containers:
         return tuple(_docker_lines(spec, repository))
     return tuple(_process_lines(spec))
 

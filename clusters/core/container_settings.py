@@ -7,13 +7,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.capabilities import HostCapabilities
 from clusters.core.errors import Problem
 from clusters.core.images import image_problems, image_version, split_reference
 from clusters.core.names import LABEL
 from clusters.core.quantities import parse_cpus, parse_size
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.request import ClusterRequest, HostOffer, capabilities_of
 from clusters.core.sizes import in_unit, unit
-from clusters.core.spec import ClusterSpec, HostKind
+from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 
 # What is to change, by the names of the request; None is as if it had never been set.
@@ -79,8 +80,7 @@ def request_setting_problems(
     """Of a new cluster, whose database is empty."""
     asked = {name: getattr(request, name) for name in ("memory", "cpus", "labels")}
     named = [offers[host] for host in request.hosts if host in offers]
-    is_process = any(offer.kind == HostKind.PROCESS for offer in named)
-    yield from _problems(asked, named, in_containers=not is_process, db_size=0)
+    yield from _problems(asked, named, capabilities=capabilities_of(named), db_size=0)
 
 
 def setting_problems(
@@ -92,9 +92,9 @@ def setting_problems(
     """Of a cluster that exists."""
     named = [offers[host] for host in spec.hosts if host in offers]
     yield from _problems(
-        changes, named, in_containers=spec.in_containers, db_size=db_size
+        changes, named, capabilities=spec.capabilities, db_size=db_size
     )
-    if spec.in_containers and changes.get("image"):
+    if spec.capabilities.images and changes.get("image"):
         yield from _other_image(str(changes["image"]), spec.version)
 
 
@@ -102,14 +102,18 @@ def _problems(
     asked: ContainerChanges,
     hosts: Iterable[HostOffer],
     *,
-    in_containers: bool,
+    capabilities: HostCapabilities,
     db_size: int,
 ) -> Iterator[Problem]:
     said = {name: value for name, value in asked.items() if value}
-    if not in_containers:
-        text = say("Members that run as processes have no container to set this for.")
-        yield from (_problem(name, "no_container", text) for name in said)
-        return
+    for name in tuple(said):
+        is_limit = name in {"memory", "cpus"}
+        if not (capabilities.resource_limits if is_limit else capabilities.containers):
+            text = say(
+                "Members that run as processes have no container to set this for."
+            )
+            yield _problem(name, "no_container", text)
+            del said[name]
     if memory := said.get("memory"):
         yield from _memory_problems(memory, db_size)
     if cpus := said.get("cpus"):

@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from clusters.core.errors import Problem
 from clusters.core.request import ClusterRequest, HostOffer
-from clusters.core.spec import HostKind
 from clusters.core.text import say
 
 
@@ -27,7 +26,7 @@ def best_host(offers: Iterable[HostOffer]) -> str:
     for offer in offers:
         facts = offer.facts
         if facts is not None and facts.usable:
-            is_process = offer.kind == HostKind.PROCESS
+            is_process = not offer.capabilities.containers
             lacks = (not facts.versions, not facts.pullable)
             ranks.append((is_process, *lacks, offer.name))
     return min(ranks)[-1] if ranks else ""

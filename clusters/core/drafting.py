@@ -17,7 +17,6 @@ from clusters.core.rules import request_problems, unaccepted, version_problems
 from clusters.core.spec import (
     BootstrapMode,
     ClusterSpec,
-    HostKind,
     MemberSpec,
     Role,
 )
@@ -91,7 +90,7 @@ def releases_of(offer: HostOffer) -> set[Version]:
     """The releases that a host has or can get; of processes, those installed."""
     facts = offer.facts
     written = (*facts.versions, *facts.pullable) if facts else ()
-    if facts and facts.versions and offer.kind == HostKind.PROCESS:
+    if facts and facts.versions and not offer.capabilities.images:
         written = facts.versions
     return {version for text in written if (version := known_version(text))}
 
@@ -111,7 +110,7 @@ def _version(request: ClusterRequest, chosen: Sequence[HostOffer]) -> Version:
 
 def _not_there(version: Version, offer: HostOffer) -> Problem | None:
     """A process host that fetches no releases runs what is installed."""
-    if offer.kind != HostKind.PROCESS or offer.facts is None:
+    if offer.capabilities.images or offer.facts is None:
         return None
     if offer.facts.pullable or str(version) in offer.facts.versions:
         return None

@@ -49,7 +49,7 @@ def drift(
 
 
 def _of_hosts(spec: ClusterSpec, seen: ObservedCluster) -> Iterator[Text]:
-    if not spec.in_containers:
+    if not spec.capabilities.containers:
         return
     for member in spec.members:
         host = seen.hosts.get(member.host)

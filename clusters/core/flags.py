@@ -80,7 +80,7 @@ def moved_flags(flags: Iterable[str], then: str, now: str) -> tuple[str, ...]:
 
 
 def _address_flags(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    if spec.in_containers:
+    if spec.capabilities.networks:
         listen, client, peer = ANY_ADDRESS, CLIENT_PORT, PEER_PORT
     else:
         listen, client, peer = spec.bind_address, member.client_port, member.peer_port

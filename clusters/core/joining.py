@@ -39,4 +39,4 @@ def sharing(apps: Collection[str]) -> dict[str, Any]:
 def needs_host_network(spec: ClusterSpec) -> bool:
     """Whether processes listen where a container finds only itself."""
     addresses = (ip_address(spec.dial_address(member)) for member in spec.members)
-    return not spec.in_containers and any(a.is_loopback for a in addresses)
+    return not spec.capabilities.networks and any(a.is_loopback for a in addresses)

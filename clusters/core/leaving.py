@@ -58,7 +58,7 @@ def exported(spec: ClusterSpec, member: MemberSpec, repository: str = "") -> Con
         volume=spec.volume(member),
         restart=RESTARTS_BY_ITSELF,
     )
-    if not spec.in_containers:
+    if not spec.capabilities.networks:
         return alone
     return replace(
         alone,

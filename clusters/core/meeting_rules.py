@@ -19,7 +19,7 @@ from clusters.core.errors import Problem
 from clusters.core.meeting import StoreProtocol
 from clusters.core.releases import Version
 from clusters.core.request import ClusterRequest, HostOffer, Places
-from clusters.core.spec import BootstrapMode, HostKind
+from clusters.core.spec import BootstrapMode
 from clusters.core.srv_rules import srv_problems
 from clusters.core.text import Text, say
 from clusters.core.ticketing import member_address, store_of
@@ -171,7 +171,7 @@ def _url_problems(
         yield _problem("discovery.url", "discovery_url_invalid", wrong)
         return
     address = read_url(asked.url)
-    if address and is_loopback(address.host) and chosen[0].kind != HostKind.PROCESS:
+    if address and is_loopback(address.host) and not chosen[0].capabilities.local:
         yield _problem("discovery.url", "discovery_url_loopback", _own_loopback())
 
 
@@ -206,7 +206,7 @@ def _public_problems(
         yield _problem("discovery.service", "service_address_invalid", wrong)
         return
     address = read_url(service)
-    if address and is_loopback(address.host) and chosen[0].kind != HostKind.PROCESS:
+    if address and is_loopback(address.host) and not chosen[0].capabilities.local:
         yield _problem("discovery.service", "service_loopback", _own_loopback())
     yield from _url_problems(request, chosen)
     own = read_url(asked.url) if asked.url else None

@@ -179,7 +179,7 @@ def _free_disk(now: Situation, voter: VoterSeen) -> Act:
             "Run it on the host {host}. It shows what takes up the space.",
             host=voter.spec.host,
         ),
-        commands=("docker system df" if now.spec.in_containers else "df -h",),
+        commands=("docker system df" if now.spec.capabilities.containers else "df -h",),
         member=voter.spec.name,
     )
 
@@ -191,7 +191,7 @@ def _free_port(_now: Situation, voter: VoterSeen) -> Act:
 def _wake(now: Situation, voter: VoterSeen) -> Act:
     name = shlex.quote(now.spec.instance(voter.spec))
     line = f"docker unpause {name} || docker kill --signal=CONT {name}"
-    if not now.spec.in_containers:
+    if not now.spec.capabilities.containers:
         listen = Endpoint(host=now.spec.bind_address, port=voter.spec.peer_port)
         url = f"listen-peer-urls={listen.url}"
         line = f"pkill -CONT -f {url}"

@@ -136,7 +136,7 @@ def _host_problems(
         yield unknown_host(host, offers)
     elif offer.kind != spec.host_kind:
         yield mixed_hosts()
-    elif spec.in_containers and spec.owns_network and host not in spec.hosts:
+    elif spec.capabilities.networks and spec.owns_network and host not in spec.hosts:
         text = say(
             "The members share the network {network} on {hosts}. A member on another "
             "engine would not reach them.",

@@ -65,11 +65,11 @@ def adopted(
     where = read_url(url)
     if where is None:
         return None
-    name = where.host if spec.in_containers else ""
-    if spec.in_containers and not is_label(name):
+    name = where.host if spec.capabilities.networks else ""
+    if spec.capabilities.networks and not is_label(name):
         return None
     found = newcomers(spec, 1, offers, name=name)[0]
-    if not spec.in_containers:
+    if not spec.capabilities.networks:
         found = replace(found, peer_port=where.port)
     return found if spec.peer_url(found) == url else None
 

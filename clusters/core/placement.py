@@ -7,6 +7,7 @@ import ipaddress
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
+from clusters.core.capabilities import HostCapabilities
 from clusters.core.default_host import no_host_problems
 from clusters.core.errors import Problem
 from clusters.core.host_rules import (
@@ -15,8 +16,7 @@ from clusters.core.host_rules import (
     unknown_host,
     unusable_host,
 )
-from clusters.core.request import ClusterRequest, HostOffer
-from clusters.core.spec import HostKind
+from clusters.core.request import ClusterRequest, HostOffer, capabilities_of
 from clusters.core.text import Text, say
 from clusters.core.topology import FIRST_PORT, LAST_PORT
 
@@ -62,8 +62,7 @@ def _host_problems(
     kinds = {offer.kind for offer in chosen}
     if len(kinds) > 1:
         yield mixed_hosts()
-    if HostKind.PROCESS in kinds:
-        yield from _process_problems(request)
+    yield from _process_problems(request, capabilities_of(chosen))
     yield from _network_problems(request, chosen)
 
 
@@ -72,11 +71,13 @@ def _usable_problems(chosen: Sequence[HostOffer]) -> Iterator[Problem]:
         yield from unusable_host(offer)
 
 
-def _process_problems(request: ClusterRequest) -> Iterator[Problem]:
-    if request.network:
+def _process_problems(
+    request: ClusterRequest, capabilities: HostCapabilities
+) -> Iterator[Problem]:
+    if request.network and not capabilities.networks:
         text = say("Processes on this machine have no network of their own.")
         yield _problem("network", "network_on_processes", text)
-    if request.image:
+    if request.image and not capabilities.images:
         text = say(
             "Processes on this machine run an installed etcd, not an image. Choose a "
             "version instead."
@@ -90,7 +91,7 @@ def _network_problems(
     if request.network and not is_object_name(request.network):
         text = say("Use letters, digits, dots, hyphens and underscores.")
         yield _problem("network", "network_invalid", text)
-    engines = [offer for offer in chosen if offer.kind == HostKind.DOCKER]
+    engines = [offer for offer in chosen if offer.capabilities.needs_overlay]
     if len(engines) > 1 and not request.network:
         text = say(
             "Members on several engines need a network that spans them. Choose an "

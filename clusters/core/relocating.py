@@ -43,7 +43,7 @@ class Relocation:
     @property
     def shares_bridge(self) -> bool:
         """Whether the members reach one another only on one and the same engine."""
-        return self.spec.in_containers and self.spec.owns_network
+        return self.spec.capabilities.networks and self.spec.owns_network
 
     @property
     def usable(self) -> tuple[str, ...]:
@@ -63,7 +63,7 @@ class Relocation:
         if self.shares_bridge:
             is_free = not self.staying
             return tuple(h for h in self.usable if is_free or h in self.staying)
-        if self.spec.in_containers:
+        if self.spec.capabilities.networks:
             known = self.staying.union(self.connected)
             return tuple(h for h in self.usable if h in known)
         return self.usable

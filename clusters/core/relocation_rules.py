@@ -114,7 +114,7 @@ def _is_address(written: str) -> bool:
 
 
 def _nowhere(asked: Relocation) -> Text:
-    if asked.spec.in_containers and not asked.spec.owns_network:
+    if asked.spec.capabilities.networks and not asked.spec.owns_network:
         return say(
             "No answer from {hosts}, and the panel knows no other host with the "
             "network {network}. Name hosts that have it.",

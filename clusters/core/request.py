@@ -1,9 +1,10 @@
 """A request for a cluster, as it comes through a door, and what it is drafted from."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Self
 
+from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
 from clusters.core.meeting import OPEN_ACCESS, StoreAccess
 from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
@@ -116,6 +117,19 @@ class HostOffer:
     facts: HostFacts | None = None
     leased: Mapping[int, str] = field(default_factory=dict)
 
+    @property
+    def capabilities(self) -> HostCapabilities:
+        return HostKind(self.kind).capabilities
+
+
+def capabilities_of(hosts: Iterable[HostOffer]) -> HostCapabilities:
+    """Return the capabilities of the hosts in a request that is not validated yet.
+
+    Among mixed kinds, one without containers counts; with no host, Docker does.
+    """
+    found = (host.capabilities for host in hosts)
+    return min(found, key=lambda each: each.containers, default=DOCKER_HOST)
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoreRequest:
@@ -168,6 +182,11 @@ class StoreOffer:
     @property
     def is_managed(self) -> bool:
         return not self.member_url
+
+    @property
+    def is_on_network(self) -> bool:
+        """Return whether this is a managed store with a name on a virtual network."""
+        return self.host_kind is not None and self.host_kind.capabilities.networks
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

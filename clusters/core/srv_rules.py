@@ -10,7 +10,6 @@ from clusters.core.dns import (
 from clusters.core.errors import Problem
 from clusters.core.meeting import DnsKind
 from clusters.core.request import ClusterRequest, HostOffer
-from clusters.core.spec import HostKind
 from clusters.core.subnets import address_problems, subnet_problem
 from clusters.core.text import say
 from clusters.core.ticketing import dns_kind
@@ -51,7 +50,7 @@ def _name_server_problems(
             yield Problem(
                 field="discovery.name_servers", code="name_server_invalid", text=wrong
             )
-    if servers and chosen[0].kind == HostKind.PROCESS:
+    if servers and not chosen[0].capabilities.networks:
         text = say(
             "Processes use the name servers of their machine. Other ones cannot be set."
         )
@@ -65,7 +64,7 @@ def _managed_problems(
 ) -> Iterator[Problem]:
     if dns_kind(request, chosen) != DnsKind.MANAGED:
         return
-    if chosen[0].kind == HostKind.PROCESS:
+    if not chosen[0].capabilities.networks:
         text = say(
             "The panel's own name server works only with containers: processes use "
             "the name servers of their machine. Choose an external zone."
@@ -83,7 +82,7 @@ def _address_problems(
     request: ClusterRequest, chosen: Sequence[HostOffer]
 ) -> Iterator[Problem]:
     asked = request.discovery
-    if chosen[0].kind == HostKind.PROCESS:
+    if not chosen[0].capabilities.networks:
         for name in ("subnet", "addresses"):
             if getattr(asked, name):
                 text = say("Processes use the bind address. Leave this empty.")

@@ -23,7 +23,6 @@ from clusters.core.spec import (
     CLIENT_PORT,
     LOOPBACK,
     BootstrapMode,
-    HostKind,
     MemberSpec,
 )
 from clusters.core.subnets import addresses_in, free_subnet
@@ -95,7 +94,7 @@ def member_address(
     """Where the members of a request reach a store; empty when they cannot."""
     if not store.is_managed:
         return _from_outside(store, chosen)
-    if store.host_kind == HostKind.PROCESS or chosen[0].kind == HostKind.PROCESS:
+    if not (store.is_on_network and chosen[0].capabilities.networks):
         return _published(store, chosen)
     if shares_network(store, request) or attach_host(store, request, chosen):
         return f"http://{store.name}:{CLIENT_PORT}"
@@ -106,8 +105,7 @@ def _from_outside(store: StoreOffer, chosen: Sequence[HostOffer]) -> str:
     """A store that is there already; in a container 127.0.0.1 is the container."""
     read = [read_url(url) for url in store.member_url.split(",")]
     near = any(address and is_loopback(address.host) for address in read)
-    in_containers = chosen[0].kind != HostKind.PROCESS
-    return "" if near and in_containers else store.member_url
+    return "" if near and not chosen[0].capabilities.local else store.member_url
 
 
 def shares_network(store: StoreOffer, request: ClusterRequest) -> bool:
@@ -118,7 +116,7 @@ def attach_host(
     store: StoreOffer | None, request: ClusterRequest, chosen: Sequence[HostOffer]
 ) -> str:
     """The host on which a store's container must join the members' network."""
-    if store is None or store.host_kind in {None, HostKind.PROCESS}:
+    if store is None or not store.is_on_network:
         return ""
     is_beside = any(offer.name == store.host for offer in chosen)
     return "" if not is_beside or shares_network(store, request) else store.host
@@ -127,7 +125,7 @@ def attach_host(
 def _published(store: StoreOffer, chosen: Sequence[HostOffer]) -> str:
     """By a port of its host: processes of this machine reach any, containers only
     those that are published beyond loopback."""
-    if chosen[0].kind == HostKind.PROCESS:
+    if chosen[0].capabilities.local:
         dial = LOOPBACK if store.bind_address == ANY_ADDRESS else store.bind_address
         return f"http://{dial}:{store.client_port}"
     if store.bind_address in {LOOPBACK, ANY_ADDRESS}:
@@ -180,7 +178,7 @@ def dns_kind(request: ClusterRequest, chosen: Sequence[HostOffer]) -> DnsKind:
     asked = request.discovery
     if asked.dns:
         return DnsKind(asked.dns)
-    by_panel = chosen[0].kind != HostKind.PROCESS and not (
+    by_panel = chosen[0].capabilities.networks and not (
         asked.name_servers or request.network or len(chosen) > 1
     )
     return DnsKind.MANAGED if by_panel else DnsKind.EXTERNAL
@@ -209,7 +207,7 @@ def _subnet(
 ) -> str:
     """The subnet of a network that the panel makes; containers need lasting
     addresses in it, for the zone names them."""
-    if chosen[0].kind == HostKind.PROCESS or request.network:
+    if not chosen[0].capabilities.networks or request.network:
         return ""
     if request.discovery.subnet:
         return request.discovery.subnet

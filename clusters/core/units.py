@@ -22,7 +22,7 @@ def units_of(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
 
 def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
     notes: tuple[str, ...]
-    if spec.in_containers:
+    if spec.capabilities.containers:
         notes, after = IN_PLACE, " ".join(("docker.service", *_earlier(spec, member)))
         needs, service = "Requires=docker.service", _by_docker(spec, member, repository)
     else:

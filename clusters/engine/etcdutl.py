@@ -14,7 +14,7 @@ def ensure_etcdutl(job: Job, host: str) -> str:
     spec = job.spec
     least = FIRST_WITH_BUMP if spec.raises_revision else FIRST_ETCDUTL
     own = Version.parse(spec.version)
-    if spec.in_containers and (own is None or own >= least):
+    if spec.capabilities.images and (own is None or own >= least):
         return job.images.get(host) or ensure_image(job, host, spec.version, spec.image)
     present = map(known_version, job.tools.drivers[host].etcdutl_versions())
     suitable = [version for version in present if version and version >= least]
@@ -22,13 +22,13 @@ def ensure_etcdutl(job: Job, host: str) -> str:
         image = ensure_image(job, host, str(max(suitable)))
     else:
         image = _download(job, host)
-    return image if spec.in_containers else ""
+    return image if spec.capabilities.images else ""
 
 
 def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
     """The pinned image or binary of an etcd version, pulled if it is missing."""
     driver, reference = job.tools.drivers[host], version
-    if job.spec.in_containers:
+    if job.spec.capabilities.images:
         reference = full_reference(image, job.tools.repositories[host], version)
     found = driver.find_image(reference)
     if found is None:

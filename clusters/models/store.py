@@ -110,7 +110,7 @@ class Store(models.Model):
             panel_url=spec.published_client(member).url,
             host=member.host,
             host_kind=HostKind(spec.host_kind),
-            network=spec.network_name if spec.in_containers else "",
+            network=spec.network_name if spec.capabilities.networks else "",
             bind_address=spec.bind_address,
             client_port=member.client_port,
             is_ready=is_ready,

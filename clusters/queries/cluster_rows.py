@@ -101,7 +101,7 @@ def cluster_options(name: str) -> Mapping[str, Any]:
 def container_settings(name: str) -> Mapping[str, Any]:
     """What was set of the members' containers; nothing where they have none."""
     cluster = find_cluster(name)
-    has_containers = cluster.host_kind != HostKind.PROCESS
+    has_containers = HostKind(cluster.host_kind).capabilities.containers
     return {n: getattr(cluster, n) for n in SETTINGS} if has_containers else {}
 
 

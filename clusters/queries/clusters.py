@@ -116,7 +116,7 @@ def cluster_page(name: str) -> ClusterPage:
         cpus=cluster.cpus,
         labels=cluster.labels,
         bind_address=cluster.bind_address,
-        network=spec.network_name if spec.in_containers else "",
+        network=spec.network_name if spec.capabilities.networks else "",
         options=cluster.options,
         accepted=tuple(cluster.accepted),
         cluster_id=cluster.etcd_id or known_id(spec.predicted_cluster_id()),

@@ -35,7 +35,7 @@ def container_access(
     """
     if endpoints is None:
         endpoints = tuple(spec.endpoint(member) for member in spec.voters)
-    if spec.in_containers:
+    if spec.capabilities.networks:
         known = dict.fromkeys(alias for m in spec.voters for alias in m.aliases)
         return ContainerAccess(
             network=spec.network_name,

@@ -57,7 +57,7 @@ def export(name: str, written: str) -> Export:
         format=written,
         media=media,
         files=write(spec, _repository(spec)),
-        keeps_data=spec.in_containers,
+        keeps_data=spec.capabilities.containers,
     )
 
 
@@ -97,7 +97,7 @@ def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
             "containers. Existing volumes of these names are reused with their data; "
             "without them the cluster starts without data, with the same cluster ID."
         )
-        if spec.in_containers
+        if spec.capabilities.containers
         else say(
             "It starts empty: the processes keep their data in folders, not in "
             "volumes. Both use the same ports: first pause automatic repair for this "

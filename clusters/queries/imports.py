@@ -19,8 +19,7 @@ from clusters.core.default_host import best_host
 from clusters.core.errors import Problem, SpecError
 from clusters.core.joining import joining
 from clusters.core.names import network_name
-from clusters.core.request import ClusterRequest, Places
-from clusters.core.spec import HostKind
+from clusters.core.request import ClusterRequest, Places, capabilities_of
 from clusters.core.text import say
 from clusters.core.version_choice import resolve_version
 from clusters.models import DiscoveryToken
@@ -94,7 +93,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             version=resolve_version(version, chosen),
             repository=repository,
             service=service,
-            in_containers=all(offer.kind != HostKind.PROCESS for offer in chosen),
+            capabilities=capabilities_of(chosen),
         )
     spent = _used(reading)
     reading = settle_subnet(reading, around.places)

@@ -128,7 +128,7 @@ def _new_release(asked: Question, goal: str) -> Iterator[Problem]:
         )
         yield Problem(field="members", code="other_member_down", text=text)
     offers = [asked.offers[host] for host in asked.spec.hosts]
-    if not asked.spec.in_containers:
+    if not asked.spec.capabilities.images:
         yield from host_release_problems(offers, goal)
 
 

@@ -35,8 +35,9 @@ def default_host() -> str:
 
 def machine_of(host: Host) -> str:
     """Hosts of one machine share its ports: processes, and an engine on a socket."""
-    local = host.kind == HostKind.PROCESS or (
-        host.kind == HostKind.DOCKER
+    capabilities = HostKind(host.kind).capabilities
+    local = capabilities.local or (
+        capabilities.local_by_socket
         and (not host.address or host.address.startswith(("unix://", "npipe://")))
     )
     return "" if local else host.address or host.name

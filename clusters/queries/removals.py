@@ -55,7 +55,9 @@ def removal_of(name: str) -> RemovalView:
             )
             for member in spec.members
         ),
-        network=spec.network_name if spec.in_containers and spec.owns_network else "",
+        network=spec.network_name
+        if spec.capabilities.networks and spec.owns_network
+        else "",
         kept_network="" if spec.owns_network else spec.network,
         running=next((row for row in newest if not row.is_over), None),
     )

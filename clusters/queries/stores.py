@@ -156,7 +156,7 @@ def _managed(store: Store, facts: dict[str, Any]) -> dict[str, Any]:
     spec = store.cluster.to_spec()
     member = spec.members[0]
     row = cluster_row(store.name)
-    in_containers = spec.in_containers
+    on_network = spec.capabilities.networks
     outside = spec.published_client(member).url
     return {
         "version": spec.version,
@@ -165,5 +165,5 @@ def _managed(store: Store, facts: dict[str, Any]) -> dict[str, Any]:
         "peer_port": member.peer_port,
         "verdict": row.verdict,
         "operation": row.operation,
-        "member_url": f"http://{store.name}:2379" if in_containers else outside,
+        "member_url": f"http://{store.name}:2379" if on_network else outside,
     }

@@ -28,7 +28,7 @@ def note_addresses(
     for index, peer in enumerate(members):
         service = peer.service
         host = host_name(peer, meeting)
-        if notes.in_containers:
+        if notes.capabilities.networks:
             _note_names(peer, host, meeting, notes)
         if not peer.is_proxy:
             listed = read_peers(service.settings.get("initial_cluster"))
@@ -63,7 +63,7 @@ def read_aliases(
     notes: Notes,
 ) -> dict[str, tuple[str, ...]]:
     """The names that programs know a member by, beside its own."""
-    if not notes.in_containers:
+    if not notes.capabilities.networks:
         return {}
     found = {}
     for peer in members:
@@ -124,7 +124,7 @@ def _url(
     host: str, inside: int, ports: Ports, published: int, notes: Notes
 ) -> Text | str:
     """In a container by its name; a process by the address and port of its machine."""
-    if notes.in_containers:
+    if notes.capabilities.networks:
         return f"http://{host}:{inside}"
     address = LOOPBACK if ports.bind_address == ANY_ADDRESS else ports.bind_address
     if published:

@@ -89,7 +89,7 @@ class Apps:
         """For a service that was in the network of a member's own container."""
         kind, _, name = str(body.get("network_mode") or "").partition(":")
         peer = self.asking.owner(name) if kind in {"service", "container"} else None
-        if peer is None or not self.notes.in_containers:
+        if peer is None or not self.notes.capabilities.containers:
             return None
         return say(
             "It shared the network of {service}: replace this with network_mode: "
@@ -109,7 +109,7 @@ class Apps:
     def _certain_way(
         self, body: Mapping[str, object], asked: Asked
     ) -> tuple[Text, bool]:
-        if not self.notes.in_containers or body.get("network_mode") == "host":
+        if not self.notes.capabilities.networks or body.get("network_mode") == "host":
             text = say(
                 "With network_mode: host it reaches the cluster at {url}.",
                 url=self._published(asked.peer),
@@ -147,7 +147,7 @@ class Apps:
         return f"http://{address}:{ports[self.members.index(peer)]}"
 
     def _note_port(self, name: str, asked: Asked) -> None:
-        if asked.port in {"", str(CLIENT_PORT)} or not self.notes.in_containers:
+        if asked.port in {"", str(CLIENT_PORT)} or not self.notes.capabilities.networks:
             return
         text = say(
             "It connects to port {port}, but members serve clients on {inside}.",

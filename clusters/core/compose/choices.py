@@ -142,7 +142,7 @@ def _is_tls(name: str, value: str) -> bool:
 
 def _check_places(service: Service, notes: Notes) -> None:
     """Where it keeps data and listens is the same for every member of the panel."""
-    if not notes.in_containers:
+    if not notes.capabilities.containers:
         return
     data_dir = service.settings.get("data_dir", _DATA_DIR)
     if data_dir.rstrip("/") != _DATA_DIR:

@@ -79,7 +79,7 @@ _OF_CONTAINERS = (
 def note_keys(service: str, body: Mapping[str, object], notes: Notes) -> None:
     """Say of each key of an etcd service what becomes of it."""
     for key, value in body.items():
-        if not notes.in_containers and key in _OF_CONTAINERS:
+        if not notes.capabilities.containers and key in _OF_CONTAINERS:
             notes.change(service, key, _NO_CONTAINER)
         elif key not in READ and not key.startswith("x-"):
             _note_key(service, key, value, notes)
@@ -105,7 +105,7 @@ def _note_key(service: str, key: str, value: object, notes: Notes) -> None:
 def _reason(key: str, notes: Notes) -> Text:
     """Why a key says nothing about a member, where it will run."""
     reason = _LEFT_OUT[key]
-    if notes.in_containers or reason not in (_RESTART, _CONFINED):
+    if notes.capabilities.containers or reason not in (_RESTART, _CONFINED):
         return reason
     return _STARTED_AGAIN if reason == _RESTART else _NO_CONTAINER
 

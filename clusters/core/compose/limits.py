@@ -31,7 +31,7 @@ class Limits:
 
 def read_limits(service: str, body: Mapping[str, object], notes: Notes) -> Limits:
     """`mem_limit` and `cpus`, or the same below `deploy`; processes have none."""
-    if not notes.in_containers:
+    if not notes.capabilities.resource_limits:
         return Limits()
     deployed = _deployed(body)
     memory = body.get("mem_limit", deployed.get("memory"))

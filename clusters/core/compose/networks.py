@@ -38,7 +38,7 @@ def read_networks(
             "The cluster gets its own network instead of {name}.",
             name=shown(mode),
         )
-        if notes.in_containers:
+        if notes.capabilities.networks:
             notes.change(service, "network_mode", text)
         return Networks()
     top = _top(document)
@@ -119,7 +119,7 @@ def _addresses(
                 "another by name.",
                 address=shown(settings[key]),
             )
-            if notes.in_containers:
+            if notes.capabilities.networks:
                 notes.change(service, "networks", text)
 
 

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
 from clusters.core.compose.missing import CERTAIN, Missing
 from clusters.core.errors import Problem
 from clusters.core.text import NOTHING, Text, quote, say
@@ -59,12 +60,11 @@ class Pages:
 class Notes:
     """Everything noted while a file is read.
 
-    `in_containers`: so the members will run; as processes of this machine they have no
-    image, no network and no volume of which there is anything to say.
+    `capabilities` are those of the target hosts; they decide which notes apply.
     """
 
-    def __init__(self, *, in_containers: bool = True) -> None:
-        self.in_containers = in_containers
+    def __init__(self, *, capabilities: HostCapabilities = DOCKER_HOST) -> None:
+        self.capabilities = capabilities
         self._understood = Pages()
         self._changed = Pages()
         self._not_understood = Pages()

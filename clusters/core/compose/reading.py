@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
 from clusters.core.compose.addresses import note_addresses, read_aliases
 from clusters.core.compose.apps import App, Apps, note_left_out
 from clusters.core.compose.choices import check_settings, read_options
@@ -81,15 +82,15 @@ def read_compose(
     name: str,
     version: str,
     repository: str = "",
-    in_containers: bool = True,
+    capabilities: HostCapabilities = DOCKER_HOST,
     service: str = "",
 ) -> ComposeReading:
     """Read a file; `version` wins over its tags, `repository` is the panel's image.
 
-    `in_containers`: so its members will run, and not as processes of this machine.
+    `capabilities` are those of the hosts on which the members will run.
     Of several clusters in the file, the one that `service` belongs to is read.
     """
-    notes = Notes(in_containers=in_containers)
+    notes = Notes(capabilities=capabilities)
     bodies: Mapping[str, Mapping[str, object]] = whole_services(document, notes)
     if service:
         bodies = _without_other_clusters(service, bodies, document, notes, repository)
@@ -308,7 +309,7 @@ def _told(
     notes: Notes, request: ClusterRequest | None, meeting: Meeting | None = None
 ) -> ComposeReading:
     met = meeting or Meeting()
-    names = request.member_names if request and notes.in_containers else ()
+    names = request.member_names if request and notes.capabilities.networks else ()
     return ComposeReading(
         request=None if notes.problems else request,
         understood=notes.understood,

@@ -155,7 +155,7 @@ def _names(
     for key in ("container_name", "hostname"):
         if body.get(key):
             yield key, note_variables(notes, (name, key), str(body[key]))
-    if body.get("container_name") and notes.in_containers:
+    if body.get("container_name") and notes.capabilities.containers:
         text = say("The panel names the container after the cluster and the member.")
         notes.change(name, "container_name", text)
 

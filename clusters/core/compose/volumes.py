@@ -20,7 +20,7 @@ def note_volume(
     source, target = places_of(written)
     if not _holds_data(target, data_dir):
         text = say("{target} will not be mounted.", target=shown(target or source))
-    elif not notes.in_containers:
+    elif not notes.capabilities.containers:
         text = say("Its data goes into a new, empty folder of the panel.")
     else:
         text = _begins_anew(source)

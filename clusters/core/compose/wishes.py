@@ -84,7 +84,7 @@ def read_release(members: Sequence[Peer], version: str, notes: Notes) -> Release
 
 def _image(picture: Picture, version: str, notes: Notes) -> str:
     """The reference to ask for; none where the panel's own image is meant."""
-    if not notes.in_containers:
+    if not notes.capabilities.images:
         return ""
     stays = not version or version.removeprefix("v") == picture.version
     if picture.make == Make.COPY:
@@ -97,7 +97,7 @@ def _note_image(service: str, picture: Picture, chosen: str, notes: Notes) -> No
     if "$" in picture.reference and not chosen:
         return  # refused: see read_release
     image = shown(picture.reference or say("a locally built image"))
-    if not notes.in_containers:
+    if not notes.capabilities.images:
         _note_installed(service, image, chosen, notes)
         return
     if picture.make == Make.BITNAMI:
@@ -142,7 +142,7 @@ def _note_installed(service: str, image: Text, chosen: str, notes: Notes) -> Non
 
 def read_network(members: Sequence[Peer], notes: Notes) -> str:
     """The existing network that all of them are on; else the cluster makes its own."""
-    if not notes.in_containers:
+    if not notes.capabilities.networks:
         return ""
     shared = [
         name
@@ -193,7 +193,7 @@ def _note_strangers(service: Service, notes: Notes) -> None:
     for port in service.ports:
         if port.inside not in known:
             text = say("Port {port} will not be published.", port=port.inside)
-            if not notes.in_containers:
+            if not notes.capabilities.networks:
                 text = say(
                     "Left out: port {port} is not one of etcd's.", port=port.inside
                 )
@@ -210,7 +210,7 @@ def _one_kind(
             text = say(
                 "Port {inside} will be published as {port}.", inside=usual, port=port
             )
-            if not notes.in_containers:
+            if not notes.capabilities.networks:
                 text = say("It listens on port {port}.", port=port)
             notes.understand(peer.service.name, "ports", text)
         return tuple(found)
@@ -222,7 +222,7 @@ def _one_kind(
                 low=FIRST_PORT,
                 high=LAST_PORT,
             )
-        elif notes.in_containers:
+        elif notes.capabilities.networks:
             text = say(
                 "The panel will choose the published ports for {inside}: the file "
                 "does not set a different one for each member.",
@@ -269,7 +269,7 @@ def _address(members: Sequence[Peer], notes: Notes) -> str:
     if only and ":" not in only:
         for peer in members:
             text = say("Ports will be published on {address}.", address=only)
-            if not notes.in_containers:
+            if not notes.capabilities.networks:
                 text = say("Members listen on {address}.", address=only)
             notes.understand(peer.service.name, "ports", text)
         return only
@@ -279,7 +279,7 @@ def _address(members: Sequence[Peer], notes: Notes) -> str:
             "host, because there is no TLS and no authentication.",
             address=LOOPBACK,
         )
-        if not notes.in_containers:
+        if not notes.capabilities.networks:
             text = say(
                 "Members listen on {address} only, not on every address of the host:"
                 " there is no TLS and no login.",

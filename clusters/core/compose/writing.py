@@ -30,7 +30,11 @@ def compose_of(
             )
             for member in members
         },
-        **({"networks": {NETWORK: _network(spec)}} if spec.in_containers else {}),
+        **(
+            {"networks": {NETWORK: _network(spec)}}
+            if spec.capabilities.networks
+            else {}
+        ),
         "volumes": {
             _volume_key(member): {"name": spec.volume(member)} for member in members
         },

@@ -197,7 +197,7 @@ def zone_of(spec: ClusterSpec) -> Zone:
 
 
 def _of_member(spec: ClusterSpec, member: MemberSpec) -> ZoneMember:
-    if spec.in_containers:
+    if spec.capabilities.networks:
         address, client, peer = member.address, CLIENT_PORT, PEER_PORT
     else:
         address = spec.dial_address(member)

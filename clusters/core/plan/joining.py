@@ -15,7 +15,7 @@ def image_steps(
     seen = observed.hosts.get(host)
     if seen is None or seen.image is None:
         cause = say("{host} does not have the image", host=host)
-        if not spec.in_containers:
+        if not spec.capabilities.images:
             cause = say("{host} does not have it", host=host)
         yield Step(
             kind=StepKind.PULL_IMAGE, target=spec.version, host=host, cause=cause
@@ -37,7 +37,7 @@ def joining_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     """What is left to do for a learner that was started."""
     cause = say("it votes once it has copied the data")
     yield on(member, StepKind.PROMOTE_MEMBER, cause)
-    if spec.in_containers:
+    if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it votes")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)
     yield on(member, StepKind.AWAIT_MEMBER, say("it must serve"))

@@ -133,7 +133,7 @@ def _leaving(
         host = observed.hosts.get(member.host)
         is_there = host is not None and host.facts.usable
         yield on(member, StepKind.HAND_OVER, say("writes then pause for less time"))
-        if is_there and spec.in_containers:
+        if is_there and spec.capabilities.restarts_members:
             yield on(member, StepKind.UNSET_RESTART_POLICY, cause)
         yield on(member, StepKind.LEAVE_CLUSTER, cause)
         if is_there:
@@ -161,6 +161,6 @@ def _starting(
     start, wait = how_to_start(member)
     yield on(member, start, cause)
     yield on(member, wait, say("it must serve again"))
-    if spec.in_containers:
+    if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)

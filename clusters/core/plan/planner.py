@@ -122,7 +122,7 @@ def _creation(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
         cause=_all_must_serve(spec.size),
     )
     yield from proxy_steps(spec)
-    if spec.in_containers:
+    if spec.capabilities.restarts_members:
         yield from _policy_steps(spec)
     yield from parting_steps(spec)
 
@@ -139,7 +139,7 @@ def _host_steps(
     cause = say("everything is checked before the first change")
     yield Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
     yield from image_steps(spec, host, observed)
-    if not spec.in_containers:
+    if not spec.capabilities.networks:
         return
     seen = observed.hosts.get(host)
     if spec.owns_network and (seen is None or seen.network is None):
@@ -194,7 +194,7 @@ def _removal(
         for member in spec.on(host):
             yield on(member, StepKind.REMOVE_MEMBER, cause)
             yield on(member, StepKind.REMOVE_VOLUME, cause)
-        if spec.in_containers and spec.owns_network:
+        if spec.capabilities.networks and spec.owns_network:
             yield from _network_removal(spec, host, observed.hosts.get(host), cause)
     for old in spec.old_data:
         yield Step(
@@ -224,7 +224,7 @@ def _repairs(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     yield from dns_repair_steps(spec, observed)
     missing = missing_members(spec, observed)
     is_awaited = can_have_quorum(spec, observed)
-    if not spec.in_containers:  # a container keeps its image
+    if not spec.capabilities.images:  # a container keeps its image
         for name in dict.fromkeys(member.host for member in missing):
             yield from image_steps(spec, name, observed)
     for member in missing:
@@ -251,7 +251,7 @@ def _back(
         return
     if is_awaited:
         yield on(member, wait, say("it must serve again"))
-    if spec.in_containers:
+    if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)
 

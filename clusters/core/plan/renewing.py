@@ -101,7 +101,7 @@ def renewing_steps(
     start, wait = how_to_start(member)
     yield on(member, start, cause)
     yield on(member, wait, say("it must serve again"))
-    if spec.in_containers:
+    if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)
 

@@ -143,7 +143,7 @@ def _on_cluster(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
 
 def _networks(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[list[Step]]:
     """The members' own network, on an engine that has none yet."""
-    if not (spec.in_containers and spec.owns_network):
+    if not (spec.capabilities.networks and spec.owns_network):
         return
     lacking = [n for n in spec.hosts if observed.hosts[n].network is None]
     yield [_on_network(spec, n, StepKind.CREATE_NETWORK) for n in lacking]
@@ -178,5 +178,5 @@ def restart_policy_steps(
     spec: ClusterSpec, members: Collection[MemberSpec]
 ) -> list[Step]:
     cause = say("restarts automatically once the cluster serves")
-    containers = members if spec.in_containers else ()
-    return [on(member, StepKind.SET_RESTART_POLICY, cause) for member in containers]
+    restarted = members if spec.capabilities.restarts_members else ()
+    return [on(member, StepKind.SET_RESTART_POLICY, cause) for member in restarted]

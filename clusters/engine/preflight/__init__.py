@@ -30,7 +30,7 @@ def findings(spec: ClusterSpec, host: str, tools: Tools) -> Iterator[Finding]:
         yield from old_data(spec, there, tools.installation)
         yield from old_instances(spec, there, tools.installation)
         yield from _place(spec, there, tools, spec.on(host))
-        if spec.in_containers:
+        if spec.capabilities.networks:
             yield from _network(spec, there, driver)
         yield from clock(host, tools)
     except BackendError as error:
@@ -55,7 +55,7 @@ def newcomer_findings(
     try:
         there = look_at(spec, host, tools)
         yield from _names(spec, there, tools.installation)
-        if spec.in_containers:
+        if spec.capabilities.networks:
             yield from _network(spec, there, driver)
         yield from _place(spec, there, tools, members)
     except BackendError as error:
@@ -69,9 +69,9 @@ def _place(
     members: Sequence[MemberSpec],
 ) -> Iterator[Finding]:
     yield from _ports(spec, there, tools, members)
-    if spec.in_containers:
+    if spec.capabilities.images:
         yield from _image(spec, there, tools)
-    elif spec.host_kind == HostKind.PROCESS:
+    else:
         yield from _binary(spec, there.name, tools.drivers[there.name])
     yield from disk(there.name, tools, len(members))
 

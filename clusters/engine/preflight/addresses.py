@@ -12,7 +12,7 @@ from clusters.engine.job import Tools
 
 def address_findings(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
     """The subnet of a network of the cluster's own, or the place in an existing one."""
-    for host in spec.hosts if spec.in_containers else ():
+    for host in spec.hosts if spec.capabilities.networks else ():
         driver = networks_of(tools.drivers[host])
         if spec.network:
             yield from _inside(spec, host, driver)

@@ -71,7 +71,7 @@ def _left(spec: ClusterSpec, member: MemberSpec, volume: str) -> Finding:
         host=member.host,
         command=f"docker volume rm {volume}",
     )
-    if not spec.in_containers:
+    if not spec.capabilities.containers:
         advice = say(
             "Choose another cluster name, or delete the folder {name} from the data "
             "on {host} if it is no longer needed.",

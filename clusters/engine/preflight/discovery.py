@@ -89,7 +89,7 @@ def _reach(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
     """Whether members know the name they are to dial, on the network they are on."""
     ticket = spec.ticket
     where = read_url(ticket.url or next(iter(ticket.endpoints), "") or ticket.service)
-    if where is None or not spec.in_containers or ticket.attach_on:
+    if where is None or not spec.capabilities.networks or ticket.attach_on:
         return
     if "." in where.host:
         return  # a number, or a name that the engine's own name servers know

@@ -11,7 +11,7 @@ from clusters.engine.steps.base import Handler
 
 def reference(job: Job) -> str:
     """What is pulled on the host of this step."""
-    if not job.spec.in_containers:
+    if not job.spec.capabilities.images:
         return job.spec.version
     if job.step.target == DNS_IMAGE:
         return job.tools.meeting.dns_image

@@ -167,11 +167,11 @@ def launch(job: Job, moved: tuple[str, str] = ("", "")) -> Launch:
         "bind_address": spec.bind_address,
         "client_port": member.client_port,
         "peer_port": member.peer_port,
-        "network": spec.network_name if spec.in_containers else "",
+        "network": spec.network_name if spec.capabilities.networks else "",
         "volume": job.volume,
         "address": member.address,
-        "aliases": network_aliases(spec, member) if spec.in_containers else (),
-        "name_servers": spec.ticket.name_servers if spec.in_containers else (),
+        "aliases": network_aliases(spec, member) if spec.capabilities.networks else (),
+        "name_servers": spec.ticket.name_servers if spec.capabilities.networks else (),
     }
     then, now = moved
     # Without them the hash is that of earlier versions.

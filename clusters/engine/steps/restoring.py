@@ -134,7 +134,7 @@ class ProveSnapshot(Handler):
     def act(self, job: Job, seen: Manifest | None) -> None:
         if seen is None:
             return
-        if not job.spec.in_containers:
+        if not job.spec.capabilities.images:
             ensure_image(job, job.step.host, job.spec.version)
         began = time.monotonic()
         asked = _restoring(job, seen, f"{job.spec.name}-trial", ALONE)

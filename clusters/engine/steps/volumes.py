@@ -100,7 +100,7 @@ def _remove_network(job: Job) -> None:
     Two hosts may be one engine, whose network is in use.
     """
     spec = job.spec
-    if not (spec.in_containers and spec.owns_network):
+    if not (spec.capabilities.networks and spec.owns_network):
         return
     name = spec.network_name
     with suppress(BackendError):

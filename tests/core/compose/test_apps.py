@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.core.capabilities import DOCKER_HOST, PROCESS_HOST
 from clusters.core.compose.reading import read_compose
 
 LEFT_OUT = "Not imported: it is not a member of the cluster."
@@ -12,10 +13,10 @@ def member(name="etcd", **body):
     return {"image": "quay.io/coreos/etcd:v3.6.17", "command": command, **body}
 
 
-def read(app, *, top=None, in_containers=True, **etcd):
+def read(app, *, top=None, capabilities=DOCKER_HOST, **etcd):
     services = {"etcd": member(**etcd), "app": {"image": "example/app", **app}}
     document = {"services": services, "networks": top or {}}
-    return read_compose(document, name="shop", version="", in_containers=in_containers)
+    return read_compose(document, name="shop", version="", capabilities=capabilities)
 
 
 def said(reading, key=""):
@@ -146,7 +147,9 @@ def test_who_had_the_members_own_network_has_that_of_its_container():
 
 
 def test_a_container_reaches_processes_on_the_network_of_their_machine():
-    reading = read({"depends_on": ["etcd"]}, in_containers=False, ports=["23791:2379"])
+    reading = read(
+        {"depends_on": ["etcd"]}, capabilities=PROCESS_HOST, ports=["23791:2379"]
+    )
     way = "With network_mode: host it reaches the cluster at http://127.0.0.1:23791."
     assert said(reading) == [f"{LEFT_OUT} {way}"]
     assert reading.apps == ()

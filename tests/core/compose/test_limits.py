@@ -2,12 +2,13 @@
 
 import pytest
 
+from clusters.core.capabilities import DOCKER_HOST, PROCESS_HOST
 from clusters.core.compose.reading import read_compose
 
 IMAGE = "quay.io/coreos/etcd:v3.6.17"
 
 
-def read(*bodies, in_containers=True):
+def read(*bodies, capabilities=DOCKER_HOST):
     urls = {f"n{n}": f"http://n{n}:2380" for n in range(len(bodies))}
     cluster = ",".join(f"{name}={url}" for name, url in urls.items())
     services = {
@@ -20,7 +21,7 @@ def read(*bodies, in_containers=True):
         for (name, url), body in zip(urls.items(), bodies, strict=True)
     }
     return read_compose(
-        {"services": services}, name="a", version="", in_containers=in_containers
+        {"services": services}, name="a", version="", capabilities=capabilities
     )
 
 
@@ -94,6 +95,6 @@ def test_what_is_no_size_is_refused():
 
 
 def test_processes_have_none_of_it():
-    reading = read({"mem_limit": "1g", "labels": {"a": "b"}}, in_containers=False)
+    reading = read({"mem_limit": "1g", "labels": {"a": "b"}}, capabilities=PROCESS_HOST)
     assert taken(reading) == ("", "", {})
     assert len(keys(reading.changed)) == 2

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from clusters.core.capabilities import PROCESS_HOST
 from clusters.core.compose.reading import read_compose
 from clusters.core.drafting import draft
 from clusters.core.identity import as_hex
@@ -735,7 +736,7 @@ def test_as_processes_members_have_no_image_no_network_and_no_volume():
     text = (FILES / "static-official.yml").read_text()
     shared = read_text(text)
     shared["networks"] = {"etcd-net": {"external": True}}
-    reading = read_compose(shared, name="demo", version="", in_containers=False)
+    reading = read_compose(shared, name="demo", version="", capabilities=PROCESS_HOST)
     request = reading.request
     assert (request.network, request.image, reading.volumes) == ("", "", ())
     assert request.member_aliases == {}
