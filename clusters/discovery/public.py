@@ -12,7 +12,6 @@ from clusters.core.addresses import read_url, same_origin, url_problem
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import StoreSeen, TokenSeen
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.discovery.http import MOST_QUOTED, Answer, Caller
 from clusters.discovery.registry import (
     KEY_NOT_FOUND,
     Node,
@@ -20,6 +19,7 @@ from clusters.discovery.registry import (
     look_at,
     node_of,
 )
+from clusters.etcd.http import MOST_QUOTED, Answer, Caller
 
 # The service removes tokens of this age: DISC_MINAGE of discovery.etcd.io, as its
 # deployment sets it (etcd-io/discovery.etcd.io, 2024).

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import REGISTRY
 from clusters.core.text import Text, Value, quote, say
-from clusters.discovery.http import MOST_QUOTED
+from clusters.etcd.http import MOST_QUOTED
 from clusters.etcd.keys import RpcRefusal
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from clusters.core.errors import BackendError
 from clusters.core.meeting import Registration, TokenSeen
 from clusters.core.text import quote, say
-from clusters.discovery.http import Answer
+from clusters.etcd.http import Answer
 
 # etcd's own numbers for what its v2 store refuses.
 KEY_NOT_FOUND = 100

@@ -7,7 +7,6 @@ from clusters.core.addresses import read_url, url_problem
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import REGISTRY, V2_KEYS, StoreSeen, TokenSeen
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.discovery.http import MOST_QUOTED, Answer, Caller
 from clusters.discovery.registry import (
     ALREADY_EXISTS,
     KEY_NOT_FOUND,
@@ -17,6 +16,7 @@ from clusters.discovery.registry import (
     node_of,
     other_size,
 )
+from clusters.etcd.http import MOST_QUOTED, Answer, Caller
 
 _OK, _CREATED, _NOT_FOUND, _SERVER_FAILS = 200, 201, 404, 500
 _PATH = re.compile(rf"{V2_KEYS}(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+")

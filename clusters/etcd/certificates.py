@@ -4,13 +4,9 @@ gRPC can neither use the machine's CAs nor skip verification, so both are emulat
 explicit certificates.
 """
 
-import functools
 import socket
 import ssl
-import tempfile
 from pathlib import Path
-
-from clusters.core.etcd.access import Trust
 
 # Where systems keep their roots when OpenSSL itself does not say so.
 _BUNDLES = (
@@ -28,23 +24,6 @@ def system_roots() -> str:
         if path.is_file():
             return path.read_text(errors="replace")
     return ""
-
-
-@functools.lru_cache(maxsize=64)
-def tls_context(trust: Trust) -> ssl.SSLContext:
-    """Return a client context that verifies the server and sends the certificate."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    if trust.roots:
-        context.load_verify_locations(cadata=trust.roots)
-    else:
-        context.load_default_certs()
-    if trust.cert:
-        # The ssl module loads keys only from files. This one has mode 0600.
-        with tempfile.NamedTemporaryFile("w") as file:
-            file.write(f"{trust.cert}\n{trust.key}")
-            file.flush()
-            context.load_cert_chain(file.name, password="")
-    return context
 
 
 def whoever_answers(host: str, port: int, seconds: float) -> tuple[str, str]:

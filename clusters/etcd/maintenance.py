@@ -10,9 +10,9 @@ from clusters.core.login import Login
 from clusters.core.observed import Releases
 from clusters.core.text import quote, say
 from clusters.core.writes import Alarm
+from clusters.etcd.http import get
 from clusters.etcd.logins import NEEDED, REFUSED, refusal
 from clusters.etcd.membership import SECONDS
-from clusters.etcd.plain import get
 
 # A large file takes minutes; nobody but that member waits for it.
 DEFRAGMENT_SECONDS = 900.0

@@ -16,7 +16,7 @@ from typing import Any
 from clusters.core.etcd.access import Trust
 from clusters.core.observed import NO_LEADER, ListedMember, MemberReport
 from clusters.etcd.deadline import seconds_left
-from clusters.etcd.plain import Answer, get
+from clusters.etcd.http import Answer, get
 
 _ALARMS = ("NOSPACE", "CORRUPT")
 _NUMBERS = (
@@ -110,14 +110,14 @@ def _is_well(fetch: _Fetch, *without: str) -> bool:
     except OSError:
         return True
     # 3.5.0 and 3.5.1 leave out an alarm once, and each member raises its own.
-    is_left_out = any(f"ALARM {alarm}" in answer.body for alarm in without)
+    is_left_out = any(f"ALARM {alarm}" in answer.text for alarm in without)
     return is_left_out or answer.status != HTTPStatus.SERVICE_UNAVAILABLE
 
 
 def _metrics(fetch: _Fetch) -> tuple[Mapping[str, str], Mapping[str, int]]:
     """Its names for itself, and its numbers."""
     with suppress(OSError, ValueError):
-        page = fetch("/metrics").body
+        page = fetch("/metrics").text
         numbers = {name: int(float(value)) for name, value in _NUMBER.findall(page)}
         return dict(_LABEL.findall(page)), numbers
     return {}, {}

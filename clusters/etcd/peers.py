@@ -5,7 +5,7 @@ import time
 from http import HTTPStatus
 
 from clusters.core.etcd.access import Trust
-from clusters.etcd.plain import get
+from clusters.etcd.http import get
 
 # What a member asks the others before it bootstraps.
 _QUESTION = "/members"

@@ -8,7 +8,7 @@ import pytest
 
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
-from clusters.discovery.http import LONGEST_ANSWER, MOST_QUOTED, Caller
+from clusters.etcd.http import LONGEST_ANSWER, MOST_QUOTED, Caller
 from tests.discovery.raw_server import (
     answer,
     drips,

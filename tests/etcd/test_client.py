@@ -20,8 +20,8 @@ import pytest
 from clusters.core.spec import Role
 from clusters.etcd.client import alarms_in, probe
 from clusters.etcd.compat import etcdrpc, grpc, open_client
+from clusters.etcd.http import get
 from clusters.etcd.open_doors import ask_peer_port
-from clusters.etcd.plain import get
 from tests.drivers.place import until
 from tests.freezing import freeze
 from tests.meeting.certificates import make_certificates

@@ -10,7 +10,7 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.images import full_reference
 from clusters.core.names import LABEL
 from clusters.core.observed import ObjectSeen, ObservedHost, RunState
-from clusters.core.spec import ClusterSpec, HostKind, MemberSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine.job import Tools

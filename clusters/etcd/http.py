@@ -1,8 +1,8 @@
-"""Short HTTP requests to services of others.
+"""The HTTP client for discovery services (`Caller`) and for members (`get`).
 
 The server may be slow, send without end, or be something else. Every request is
 therefore limited in time and size, follows no redirects, stores no cookies and ignores
-the environment. Connections are reused and thread-safe.
+the environment. A `Caller` reuses its connections and is thread-safe.
 """
 
 import functools
@@ -11,8 +11,10 @@ import json
 import math
 import socket
 import ssl
+import tempfile
 import time
 from collections.abc import Callable, Mapping
+from contextlib import closing
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from http.cookiejar import DefaultCookiePolicy
@@ -27,12 +29,17 @@ import urllib3.exceptions
 from clusters.core.addresses import address_problem
 from clusters.core.causes import causes_of
 from clusters.core.errors import Unavailable
+from clusters.core.etcd.access import Trust
 from clusters.core.text import Text, quote, say
+from clusters.etcd.deadline import seconds_left
 
 CONNECT_SECONDS = 2.0
 LONGEST_ANSWER = 64 * 1024
 MOST_QUOTED = 120
 _MOST_CONNECTIONS = 32
+# A member's /metrics has some 200 kB.
+_MAX_MEMBER_BYTES = 8 * 1024**2
+_ERRORS = (urllib3.exceptions.HTTPError, http.client.HTTPException, OSError)
 
 Unreachable = Callable[[Text], Unavailable]
 
@@ -88,6 +95,44 @@ class Answer:
         return found if isinstance(found, dict) else {}
 
 
+def get(endpoint: str, path: str, seconds: float, trust: Trust | None = None) -> Answer:
+    """Send one request to the member at HOST:PORT, over TLS if `trust` is given.
+
+    Raise TimeoutError unless the whole response arrives within `seconds`, and OSError
+    for any other failure.
+    """
+    deadline = time.monotonic() + seconds
+    try:
+        with closing(_member_connection(endpoint, seconds, trust)) as connection:
+            connection.request("GET", path, preload_content=False)
+            connection.timeout = seconds_left(deadline)
+            with connection.getresponse() as response:
+                body = _read(response, _MAX_MEMBER_BYTES)
+    except _ERRORS as error:
+        is_late = any(isinstance(cause, TimeoutError) for cause in causes_of(error))
+        raise (TimeoutError if is_late else OSError)(str(error)) from error
+    if len(body) > _MAX_MEMBER_BYTES:
+        raise OSError("the response is too long")
+    return Answer(status=response.status, headers=response.headers, body=body)
+
+
+def _member_connection(endpoint: str, seconds: float, trust: Trust | None) -> "_Timed":
+    host, _, port = endpoint.rpartition(":")
+    if trust is None:
+        connection = _Timed(host, int(port), timeout=seconds)
+    else:
+        connection = _TimedTls(
+            host,
+            int(port),
+            timeout=seconds,
+            ssl_context=_trust(trust),
+            server_hostname=trust.name or None,
+        )
+    # A member is dialed at whichever address of its host it was bound to.
+    connection.checks_address = False
+    return connection
+
+
 class Caller:
     """Asks one service; `unreachable` makes the error for silence out of a reason."""
 
@@ -134,7 +179,7 @@ class Caller:
                 allow_redirects=False,
                 stream=True,
             ) as response:
-                body = _read(response.raw)
+                body = _read(response.raw, LONGEST_ANSWER)
                 return Answer(
                     status=response.status_code,
                     headers=response.headers,
@@ -142,12 +187,7 @@ class Caller:
                     is_cut=len(body) > LONGEST_ANSWER,
                     at=(asked + time.time()) / 2,
                 )
-        except (
-            requests.RequestException,
-            urllib3.exceptions.HTTPError,
-            http.client.HTTPException,
-            OSError,
-        ) as error:
+        except _ERRORS as error:  # those of requests are OSErrors
             raise self._unreachable(self._reason(error)) from error
 
     def _reason(self, error: BaseException) -> Text:
@@ -185,11 +225,11 @@ _REASONS: tuple[tuple[tuple[type[BaseException], ...], Text], ...] = (
 )
 
 
-def _read(raw: Any) -> bytes:
+def _read(raw: Any, limit: int) -> bytes:
     """At most one byte too many. Only a second read tells that a body ended early."""
     body = b""
-    while len(body) <= LONGEST_ANSWER:
-        piece = raw.read(LONGEST_ANSWER + 1 - len(body), decode_content=False)
+    while len(body) <= limit:
+        piece = raw.read(limit + 1 - len(body), decode_content=False)
         if not piece:
             break
         body += piece
@@ -228,13 +268,15 @@ class _TimedTlsSocket(_TimedSocket, ssl.SSLSocket):
 class _Timed(urllib3.connection.HTTPConnection):
     """What plain connections and those over TLS have in common."""
 
+    checks_address = True
+
     def _new_conn(self) -> socket.socket:
         raw = super()._new_conn()
         seconds, found = raw.gettimeout(), str(raw.getpeername()[0])
         timed = _TimedSocket(fileno=raw.detach())
         timed.settimeout(seconds)
         problem = address_problem(found.partition("%")[0])
-        if problem is None:
+        if problem is None or not self.checks_address:
             return timed
         timed.close()
         raise _NotDialledError(problem)
@@ -264,14 +306,25 @@ class _TlsPool(urllib3.HTTPSConnectionPool):
         super().__init__(*args, **named, ssl_context=_trust())
 
 
-@functools.cache
-def _trust() -> ssl.SSLContext:
-    """Whom the machine trusts, read when somebody is first asked over TLS.
+@functools.lru_cache(maxsize=64)
+def _trust(trust: Trust | None = None) -> ssl.SSLContext:
+    """Return a TLS context with the given certificates, or with the system's CAs.
 
-    It takes longer than most questions, and few stores are asked so.
+    It is created on first use and cached: loading CAs takes longer than most requests.
     """
-    context = ssl.create_default_context()
+    roots = trust.roots if trust else ""
+    context = ssl.create_default_context(cadata=roots or None)
     context.sslsocket_class = _TimedTlsSocket
+    if trust is None:
+        return context
+    # Accept what gRPC accepts. Python 3.13 requires extensions that many CAs omit.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    if trust.cert:
+        # The ssl module loads keys only from files. This one has mode 0600.
+        with tempfile.NamedTemporaryFile("w") as file:
+            file.write(f"{trust.cert}\n{trust.key}")
+            file.flush()
+            context.load_cert_chain(file.name, password="")
     return context
 
 
