@@ -2,9 +2,11 @@
 
 import threading
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 
 from django.db import InterfaceError, OperationalError, connection
+
+from clusters.engine.periodic import repeat_in_background
 
 _LOOK_SECONDS = 5.0
 
@@ -24,16 +26,8 @@ class Pace:
         self._must_go = must_go
         self._over = threading.Event()
 
-    @contextmanager
-    def kept(self) -> Iterator[None]:
-        stop = threading.Event()
-        thread = threading.Thread(target=self._run, args=(stop,), daemon=True)
-        thread.start()
-        try:
-            yield
-        finally:
-            stop.set()
-            thread.join()
+    def kept(self) -> AbstractContextManager[None]:
+        return repeat_in_background(_LOOK_SECONDS, self._look)
 
     def check(self) -> None:
         """Raise Interrupted if it is time to go."""
@@ -46,16 +40,10 @@ class Pace:
             self.check()
             yield piece
 
-    def _run(self, stop: threading.Event) -> None:
-        try:
-            while not stop.wait(_LOOK_SECONDS):
-                self._look()
-        finally:
-            connection.close()
-
-    def _look(self) -> None:
+    def _look(self) -> bool:
         try:
             if self._must_go():
                 self._over.set()
         except (OperationalError, InterfaceError):  # it may come back
             connection.close()
+        return not self._over.is_set()

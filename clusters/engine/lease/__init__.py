@@ -3,19 +3,14 @@ never regained."""
 
 import logging
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from datetime import timedelta
 from typing import NoReturn
 
-from django.db import (
-    InterfaceError,
-    OperationalError,
-    close_old_connections,
-    connection,
-)
+from django.db import InterfaceError, OperationalError, close_old_connections
 from django.db.models.functions import Now
 
+from clusters.engine.periodic import repeat_in_background
 from clusters.models import Operation
 
 log = logging.getLogger(__name__)
@@ -33,17 +28,9 @@ class Lease:
         self.lasts = lasts
         self._lost = threading.Event()
 
-    @contextmanager
-    def heartbeat(self) -> Iterator[None]:
+    def heartbeat(self) -> AbstractContextManager[None]:
         """Renew it from a thread of its own while the work goes on."""
-        stop = threading.Event()
-        thread = threading.Thread(target=self._beat, args=(stop,), daemon=True)
-        thread.start()
-        try:
-            yield
-        finally:
-            stop.set()
-            thread.join()
+        return repeat_in_background(self.lasts.total_seconds() / 4, self._beat)
 
     def check(self) -> None:
         """Raise LeaseLostError unless it holds; safe from any thread."""
@@ -55,17 +42,14 @@ class Lease:
         self._lost.set()
         raise LeaseLostError(str(self.operation.pk))
 
-    def _beat(self, stop: threading.Event) -> None:
+    def _beat(self) -> bool:
+        """Renew the lease once; return False if it is lost."""
         try:
-            while not stop.wait(self.lasts.total_seconds() / 4):
-                try:
-                    kept = self.operation.held().update(lease_until=Now() + self.lasts)
-                except (OperationalError, InterfaceError) as error:
-                    log.warning("The lease was not renewed: %s", error)
-                    close_old_connections()
-                    continue
-                if not kept:
-                    self._lost.set()
-                    return
-        finally:
-            connection.close()
+            kept = self.operation.held().update(lease_until=Now() + self.lasts)
+        except (OperationalError, InterfaceError) as error:
+            log.warning("The lease was not renewed: %s", error)
+            close_old_connections()
+            return True
+        if not kept:
+            self._lost.set()
+        return bool(kept)
