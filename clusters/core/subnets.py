@@ -55,10 +55,6 @@ def addresses_in(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
     return str(network[_NAME_SERVER]), members
 
 
-def gateway_of(subnet: str) -> str:
-    return str(IPv4Network(subnet)[_GATEWAY])
-
-
 def subnet_problem(written: str, count: int) -> Text | None:
     """Why so many members cannot live in this subnet."""
     network = _network(written)

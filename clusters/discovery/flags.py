@@ -18,12 +18,11 @@ _FILE_FLAGS = {
 }
 
 
-def v2_flags(ticket: Ticket, *, fallback_proxy: bool = False) -> tuple[str, ...]:
+def v2_flags(ticket: Ticket) -> tuple[str, ...]:
     """Of v2 discovery and the public service: the URL is the cluster's token too, so
-    each member gets the same letters. Who finds the cluster full ends, or is a proxy.
+    each member gets the same letters. A member that finds the cluster full exits.
     """
-    fallback = "proxy" if fallback_proxy else "exit"
-    return (f"--discovery={ticket.url}", f"--discovery-fallback={fallback}")
+    return (f"--discovery={ticket.url}", "--discovery-fallback=exit")
 
 
 def v3_flags(

@@ -10,7 +10,6 @@ from clusters.core.subnets import (
     address_problems,
     addresses_in,
     free_subnet,
-    gateway_of,
     is_proposed,
     subnet_problem,
 )
@@ -75,7 +74,6 @@ def _overlaps(net, taken):
 
 
 def test_the_name_server_and_the_members_leave_the_gateway_alone():
-    assert gateway_of("10.213.7.0/24") == "10.213.7.1"
     assert addresses_in("10.213.7.0/24", 3) == (
         "10.213.7.2",
         ("10.213.7.11", "10.213.7.12", "10.213.7.13"),
@@ -101,7 +99,7 @@ def test_addresses_are_distinct_and_free_wherever_there_is_room(subnet, count):
     if subnet_problem(subnet, count):
         return
     dns, members = addresses_in(subnet, count)
-    every = {gateway_of(subnet), dns, *members}
+    every = {str(IPv4Network(subnet)[1]), dns, *members}
     assert len(every) == count + 2
     assert all(IPv4Address(address) in IPv4Network(subnet) for address in every)
     assert list(address_problems(subnet, members, count)) == []

@@ -1,5 +1,7 @@
 """Names, and the records that one zone needs."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters.core.dns import (
@@ -10,14 +12,15 @@ from clusters.core.dns import (
     address_records,
     client_records,
     domain_problem,
-    fqdn,
     name_server_problem,
     plain_domain,
     server_records,
     service_name_problem,
     zone_lines,
 )
-from clusters.core.meeting import AddressRecord, SrvRecord
+from clusters.core.meeting import AddressRecord, SrvRecord, Ticket
+from clusters.core.spec import BootstrapMode
+from tests.builders import spec
 
 ZONE = Zone(
     domain="ex.test",
@@ -49,7 +52,9 @@ ONE_MACHINE = Zone(
 
 
 def test_a_member_is_named_below_the_domain():
-    assert fqdn("etcd1", "ex.test") == "etcd1.ex.test"
+    ticket = Ticket(domain="ex.test")
+    cluster = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
+    assert cluster.host_name(cluster.members[0]) == "etcd1.ex.test"
 
 
 def test_a_domain_is_kept_without_its_last_dot_and_in_lower_case():

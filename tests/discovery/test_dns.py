@@ -19,7 +19,6 @@ from clusters.core.dns import (
     ZoneSeen,
     address_records,
     client_records,
-    fqdn,
     server_records,
 )
 from clusters.core.dns.coredns import corefile, zone_file
@@ -46,7 +45,7 @@ def zone_of(count, domain="ex.test"):
     _, addresses = addresses_in(SUBNET, count)
     names = [f"n{place}" for place in range(1, count + 1)]
     members = [
-        ZoneMember(name=name, fqdn=fqdn(name, domain), address=address)
+        ZoneMember(name=name, fqdn=f"{name}.{domain}", address=address)
         for name, address in zip(names, addresses, strict=True)
     ]
     return Zone(domain=domain, members=tuple(members))

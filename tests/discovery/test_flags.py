@@ -25,9 +25,6 @@ def test_v2_is_told_its_url_and_what_to_do_when_the_cluster_is_full():
         f"--discovery={URL}",
         "--discovery-fallback=exit",
     )
-    assert v2_flags(Ticket(url=URL), fallback_proxy=True)[1] == (
-        "--discovery-fallback=proxy"
-    )
 
 
 def test_v3_over_plain_http_is_a_token_and_endpoints():

@@ -60,9 +60,6 @@ class Settings:
     def get(self, name: str, otherwise: str = "") -> str:
         return self.values.get(name) or otherwise
 
-    def is_true(self, name: str) -> bool:
-        return self.get(name).lower() in {"1", "t", "true", "yes"}
-
 
 class SettingsReader:
     """Reads the environment and the command of one service."""

@@ -80,10 +80,6 @@ class ZoneSeen:
     advice: Text = NOTHING
 
 
-def fqdn(member: str, domain: str) -> str:
-    return f"{member}.{domain}"
-
-
 def plain_domain(written: str) -> str:
     """A domain as the panel keeps it: one trailing dot says nothing."""
     return written.strip().lower().removesuffix(".")
