@@ -7,7 +7,7 @@ UP := $(PYTHON) -m etcdpanel.up
 PRODUCT := $(VENV)/.installed-requirements
 TOOLS := $(VENV)/.installed-requirements-dev
 
-.PHONY: help run demo stop demo-clean test test-fast test-all check bench soak soak-panel screenshots lock translations
+.PHONY: help run demo stop demo-clean test test-fast test-all check bench soak soak-panel screenshots docs lock translations
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s%s\n", $$1, $$2 }' Makefile
@@ -61,6 +61,9 @@ soak-panel: $(TOOLS) ## kill the panel's processes at random for MINUTES=3 while
 
 screenshots: $(TOOLS) ## take the README's pictures, of a panel made for them
 	@exec $(PYTHON) -m tests.pictures
+
+docs: $(TOOLS) ## regenerate docs/command-line.md from the commands
+	@exec $(PYTHON) -m tests.management.reference
 
 # Universal: one lock for every Python and platform that is supported. Extras stay in it:
 # an older pip looks for `kombu[redis]` among the pins, and not finding it takes the newest

@@ -1,7 +1,7 @@
 """The first page of help: the panel's commands by subject, with a line each.
 
-The lines are read from the commands' source. That is quick, and works while a
-setting is wrong or the panel has no home yet.
+The lines come from the declared actions and the commands' source, without Django.
+That is quick, and works while a setting is wrong or the panel has no home yet.
 """
 
 import ast
@@ -14,7 +14,7 @@ from etcdpanel.home import from_environment
 from etcdpanel.installation import ROOT
 
 CLUSTERS = ROOT / "clusters"
-COLUMN = 23
+COLUMN = 24
 
 
 def _(words: str) -> str:
@@ -29,37 +29,29 @@ PANEL = {
     "demo-clean": _("Delete the cluster of the demo, then stop the panel."),
 }
 USERS = {
-    "createsuperuser": _("Add a user who may do everything."),
+    "createsuperuser": _("Add a user with the Admin role."),
     "changepassword": _("Set a user's password."),
 }
-# By the first of these words in a command's name; new commands find their place.
+# A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
-    "create-token": _("Users"),
-    "role": _("Users"),
-    "token": _("Discovery stores"),
-    "snapshot": _("Snapshots"),
-    "restore": _("Snapshots"),
-    "store": _("Discovery stores"),
-    "-place": _("Snapshots"),
-    "member-back": _("Hosts and operations"),
-    "operation": _("Hosts and operations"),
-    "reconcile": _("Hosts and operations"),
-    "host": _("Hosts and operations"),
-    "cluster": _("Clusters"),
-    "login": _("Clusters"),
-    "member": _("Clusters"),
-    "leader": _("Clusters"),
-    "alarms": _("Clusters"),
-    "space": _("Clusters"),
-    "options": _("Clusters"),
+    _("Users"): {"api", "role"},
+    _("Discovery"): {"discovery", "store", "stores"},
+    _("Backups"): {
+        *("snapshot", "snapshots", "destination", "destinations", "restore", "recover")
+    },
+    _("Hosts and operations"): {
+        *("hosts", "operation", "operations", "reconcile", "roll")
+    },
+    _("Members"): {"member", "members", "leader", "resize"},
+    _("Maintenance"): {
+        *("options", "upgrade", "downgrade", "restart"),
+        *("space", "compact", "defragment", "alarms"),
+    },
+    _("Clusters"): {"cluster", "clusters", "credentials"},
 }
 ORDER = (
-    _("Panel"),
-    "Clusters",
-    "Snapshots",
-    "Hosts and operations",
-    "Discovery stores",
-    "Users",
+    *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups"),
+    *("Hosts and operations", "Discovery", "Users"),
 )
 
 
@@ -98,13 +90,23 @@ def by_subject() -> dict[str, dict[str, str]]:
 
 
 def subject_of(name: str) -> str:
-    known = (subject for word, subject in SUBJECTS.items() if word in name)
+    words = set(name.split("-"))
+    known = (subject for subject, own in SUBJECTS.items() if own & words)
     return next(known, _("Other commands"))
 
 
 def own_commands() -> Iterator[tuple[str, str]]:
+    """Yield the name and summary of each command, without the old names."""
+    # Imported here: the launcher also imports this module, and must stay small.
+    from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
+    from clusters.core.old_names import OLD_COMMANDS
+
     for path in sorted((CLUSTERS / "management/commands").glob("[!_]*.py")):
-        yield path.stem.replace("_", "-"), summary_of(path.read_text(encoding="utf-8"))
+        name = path.stem.replace("_", "-")
+        if action := ACTION_BY_COMMAND.get(path.stem):
+            yield name, str(action.summary)
+        elif path.stem not in OLD_COMMANDS:
+            yield name, summary_of(path.read_text(encoding="utf-8"))
 
 
 def summary_of(source: str) -> str:

@@ -8,6 +8,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
 
+from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel.installation import LAUNCHER
 from etcdpanel.up.console import complain
 
@@ -23,8 +24,14 @@ class Utility(ManagementUtility):
             self.refuse(subcommand)
         return super().fetch_command(name)
 
+    def main_help_text(self, commands_only: bool = False) -> str:  # noqa: FBT001, FBT002
+        """Return Django's list of commands, without the old names."""
+        lines = super().main_help_text(commands_only).split("\n")
+        return "\n".join(line for line in lines if line.strip() not in OLD_COMMANDS)
+
     def refuse(self, typed: str) -> NoReturn:
-        names = [*LAUNCHER, *(name.replace("_", "-") for name in get_commands())]
+        current = get_commands().keys() - OLD_COMMANDS.keys()
+        names = [*LAUNCHER, *(name.replace("_", "-") for name in current)]
         complain(f"Unknown command: {typed}")
         if found := suggestions(typed.replace("_", "-"), sorted(names)):
             complain(f"Did you mean {' or '.join(found)}?")

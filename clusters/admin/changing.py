@@ -1,43 +1,53 @@
-"""Lead from a chosen row to the page on which its change is confirmed."""
+"""Admin actions that link from the selected row to a page of the panel."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from django.contrib import admin, messages
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponseRedirect
 from django.shortcuts import redirect
+from django.utils.functional import lazy
 from django.utils.translation import gettext as _
 
-from clusters.models import Cluster, Member
+from clusters.core.members.declaration import ClusterAction
+from clusters.models import Member
+from clusters.queries.texts import translate
 
-Leads = HttpResponseRedirect | None
 
+def page_link(url_name: str, label: Any, **options: Any) -> Any:
+    """Return an admin action that redirects to a page of one cluster or member."""
 
-def leads_to(request: HttpRequest, chosen: QuerySet[Member], act: str) -> Leads:
-    """The page of one member; of several, none may go before the other serves."""
-    rows = list(chosen[:2])
-    if len(rows) > 1:
-        messages.error(request, _("Choose one member at a time."))
+    @admin.action(description=label, **options)
+    def link(
+        _admin: Any, request: HttpRequest, selected: QuerySet
+    ) -> HttpResponseRedirect | None:
+        match list(selected[:2]):
+            case [Member() as member]:
+                return redirect(url_name, name=member.cluster.name, member=member.name)
+            case [cluster]:
+                return redirect(url_name, name=cluster.name)
+            case [Member(), _]:  # the next may go down only when the last serves again
+                messages.error(request, _("Choose one member at a time."))
+            case _:
+                messages.error(request, _("Choose one cluster at a time."))
         return None
-    return redirect(f"member_{act}", name=rows[0].cluster.name, member=rows[0].name)
+
+    link.__name__ = url_name
+    return link
 
 
-def cluster_page(page: str, words: Any) -> Any:
-    """The action that leads from a cluster to such a page."""
-
-    @admin.action(permissions=["change"], description=words)
-    def lead(_: Any, request: HttpRequest, chosen: QuerySet[Cluster]) -> Leads:
-        return leads_to_cluster(request, chosen, page)
-
-    lead.__name__ = page
-    return lead
+def cluster_page(url_name: str, label: Any) -> Any:
+    """Return a link for users who may change clusters."""
+    return page_link(url_name, label, permissions=["change"])
 
 
-def leads_to_cluster(
-    request: HttpRequest, chosen: QuerySet[Cluster], page: str
-) -> Leads:
-    rows = list(chosen[:2])
-    if len(rows) > 1:
-        messages.error(request, _("Choose one cluster at a time."))
-        return None
-    return redirect(page, name=rows[0].name)
+def action_links(actions: Iterable[ClusterAction], *, per_member: bool) -> list[Any]:
+    """Return the links to the pages of the actions on members, or on clusters."""
+    # Member rows are read-only here, so nobody has their change permission.
+    link = page_link if per_member else cluster_page
+    return [
+        link(action.url_name, lazy(translate, str)(action.label))
+        for action in actions
+        if action.per_member == per_member
+    ]

@@ -14,7 +14,7 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
 from clusters.admin.asking import Answered, ask_for_each, asker, started
-from clusters.admin.changing import cluster_page
+from clusters.admin.changing import action_links, cluster_page
 from clusters.admin.cluster_forms import (
     DISCOVERY,
     OPTION,
@@ -27,6 +27,7 @@ from clusters.admin.readonly import StatusFilter, ValuesFilter, clock, data, sta
 from clusters.admin.refusals import AskingAdmin, answered
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.errors import NotFoundError
+from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.options import OPTIONS
 from clusters.core.request_fields import DISCOVERY_FIELDS
 from clusters.core.text import say
@@ -128,16 +129,10 @@ class ClusterAdmin(AskingAdmin):
         "put_hands_on",
         "accept_ids",
         "replace_lost",
-        cluster_page("member_add", _("Add a member…")),
-        cluster_page("cluster_resize", _("Resize…")),
-        cluster_page("cluster_options", _("Change the options…")),
-        cluster_page("cluster_upgrade", _("Upgrade…")),
-        cluster_page("cluster_downgrade", _("Downgrade…")),
-        cluster_page("cluster_restart", _("Restart all members…")),
-        cluster_page("cluster_free_space", _("Free space…")),
+        *action_links(CLUSTER_ACTIONS, per_member=False),
         "take_snapshots",
         cluster_page("snapshot_schedule", _("Schedule snapshots…")),
-        cluster_page("cluster_login", _("Set the login…")),
+        cluster_page("cluster_login", _("etcd credentials…")),
     )
 
     # The request for a cluster, and the one thing that changes afterwards

@@ -6,9 +6,10 @@ from django.http import HttpRequest
 from django.utils.html import format_html_join
 from django.utils.translation import gettext_lazy as _
 
-from clusters.admin.changing import Leads, leads_to
+from clusters.admin.changing import action_links
 from clusters.admin.links import list_link, row_link
 from clusters.admin.readonly import ReadOnlyAdmin, StatusFilter, data, status_of
+from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Check, Installation, Member, Observation, PortLease
 from clusters.queries.texts import stored
 from clusters.queries.words import word
@@ -48,33 +49,7 @@ class MemberAdmin(ReadOnlyAdmin):
         "ports",
     )
 
-    actions = ("restart", "stop", "start", "lead", "replace", "remove")
-
-    # Each leads to the page that says what the cluster survives meanwhile.
-
-    @admin.action(description=_("Restart…"))
-    def restart(self, request: HttpRequest, chosen: QuerySet[Member]) -> Leads:
-        return leads_to(request, chosen, "restart")
-
-    @admin.action(description=_("Stop…"))
-    def stop(self, request: HttpRequest, chosen: QuerySet[Member]) -> Leads:
-        return leads_to(request, chosen, "stop")
-
-    @admin.action(description=_("Start…"))
-    def start(self, request: HttpRequest, chosen: QuerySet[Member]) -> Leads:
-        return leads_to(request, chosen, "start")
-
-    @admin.action(description=_("Make leader…"))
-    def lead(self, request: HttpRequest, chosen: QuerySet[Member]) -> Leads:
-        return leads_to(request, chosen, "lead")
-
-    @admin.action(description=_("Replace…"))
-    def replace(self, request: HttpRequest, chosen: QuerySet[Member]) -> Leads:
-        return leads_to(request, chosen, "replace")
-
-    @admin.action(description=_("Remove…"))
-    def remove(self, request: HttpRequest, chosen: QuerySet[Member]) -> Leads:
-        return leads_to(request, chosen, "remove")
+    actions = tuple(action_links(CLUSTER_ACTIONS, per_member=True))
 
     @admin.display(description=_("cluster"), ordering="cluster__name")
     def of_cluster(self, member: Member) -> str:

@@ -14,6 +14,7 @@ from rest_framework.response import Response
 
 from clusters.api.base import ApiView
 from clusters.api.schema import openapi
+from clusters.core.old_names import OLD_ROUTES
 
 
 @extend_schema(exclude=True)
@@ -37,6 +38,7 @@ class Docs(ApiView):
         shown = {
             "groups": groups(description),
             "shapes": list(shapes(description)),
+            "old_routes": OLD_ROUTES.items(),
         }
         return Response(shown, template_name="api/docs.html")
 
@@ -98,12 +100,13 @@ class Call:
 
 
 def groups(description: Mapping[str, Any]) -> dict[str, list[Call]]:
-    """Calls by the first word of their address."""
+    """Group the calls by the first segment of their path; skip deprecated ones."""
     found: dict[str, list[Call]] = {}
     for path, methods in description["paths"].items():
         word = path.removeprefix("/api/v1/").split("/")[0]
         for method, operation in methods.items():
-            found.setdefault(word, []).append(_call(path, method, operation))
+            if not operation.get("deprecated"):
+                found.setdefault(word, []).append(_call(path, method, operation))
     return found
 
 

@@ -13,6 +13,7 @@ from rest_framework import serializers
 
 from clusters.api.errors import CONTENT_TYPE
 from clusters.api.responses.base import ProblemAnswer
+from clusters.core.old_names import OLD_ROUTES
 
 _ALWAYS = (400, 401, 406, 500, 503)
 _WITH_PATH = (404,)
@@ -20,7 +21,7 @@ _CHANGES = (403, 409, 413, 415, 429)
 
 
 class PanelSchema(AutoSchema):
-    """Adds to each call the problems that it may answer."""
+    """Adds the error responses to each call, and marks old routes as deprecated."""
 
     def get_description(self, *_: Any) -> str:
         """Said beside the call, if at all; not what the class says of itself."""
@@ -30,6 +31,10 @@ class PanelSchema(AutoSchema):
         operation = super().get_operation(*args, **kwargs)
         if operation is None:
             return None
+        if old := OLD_ROUTES.get(self.path.removeprefix("/api/v1/")):
+            operation["operationId"] = old.operation_ids[self.method]
+            operation["description"] = f"Use `/api/v1/{old.path}` instead."
+            operation["deprecated"] = True
         answers: dict[str, Any] = operation["responses"]
         for status in self._problems(operation):
             answers.setdefault(str(status), self._problem(status))

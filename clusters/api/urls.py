@@ -1,6 +1,9 @@
 """Addresses of the REST interface."""
 
-from django.urls import path, re_path
+import re
+from collections.abc import Iterator
+
+from django.urls import URLPattern, path, re_path
 
 from clusters.api.description import Docs, Schema
 from clusters.api.events import Events
@@ -20,56 +23,22 @@ from clusters.api.views import (
 )
 from clusters.api.views.drop_in import AlsoDropIn, DropIn
 from clusters.api.views.not_found import Nothing
+from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
+from clusters.core.old_names import OLD_ROUTES
 
 app_name = "api"
 
-urlpatterns = [
+_ROUTES = [
     path("clusters/", clusters.Clusters.as_view(), name="clusters"),
     path("clusters/import/", transfers.Import.as_view(), name="import"),
     path("clusters/<str:name>/", clusters.Cluster.as_view(), name="cluster"),
-    path("clusters/<str:name>/members/", members.Members.as_view(), name="members"),
-    path(
-        "clusters/<str:name>/members/<str:member>/",
-        members.OneMember.as_view(),
-        name="member",
-    ),
-    *(
-        path(
-            f"clusters/<str:name>/members/<str:member>/{act}/",
-            view.as_view(),
-            name=act,
-        )
-        for act, view in {
-            "replace": members.Replace,
-            "lead": members.Lead,
-            "stop": members.Stop,
-            "start": members.Start,
-            "restart": members.Restart,
-        }.items()
-    ),
-    *(
-        path(f"clusters/<str:name>/{act}/", view.as_view(), name=f"all_{act}")
-        for act, view in {
-            "restart": members.RestartAll,
-            "compact": members.Compact,
-            "defragment": members.Defragment,
-            "clear-alarms": members.ClearAlarms,
-            "free-space": members.FreeSpace,
-        }.items()
-    ),
-    path("clusters/<str:name>/options/", members.Options.as_view(), name="options"),
-    path("clusters/<str:name>/upgrade/", members.Upgrade.as_view(), name="upgrade"),
-    path(
-        "clusters/<str:name>/downgrade/", members.Downgrade.as_view(), name="downgrade"
-    ),
-    path("clusters/<str:name>/align/", members.Align.as_view(), name="align"),
-    path("clusters/<str:name>/resize/", members.Resize.as_view(), name="resize"),
+    *members.action_routes(CLUSTER_ACTIONS),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"
     ),
     path(
-        "clusters/<str:name>/login/",
+        "clusters/<str:name>/credentials/",
         logins.ClusterLogin.as_view(),
         name="cluster_login",
     ),
@@ -105,7 +74,7 @@ urlpatterns = [
         name="snapshot_file",
     ),
     path(
-        "snapshots/<uuid:snapshot_id>/prove/",
+        "snapshots/<uuid:snapshot_id>/verify/",
         snapshots.Prove.as_view(),
         name="prove_snapshot",
     ),
@@ -119,9 +88,13 @@ urlpatterns = [
         places.Fetch.as_view(),
         name="fetch_snapshot",
     ),
-    path("places/", places.Places.as_view(), name="places"),
-    path("places/<str:name>/", places.Place.as_view(), name="place"),
-    path("places/<str:name>/look/", places.LookAtPlace.as_view(), name="look_at_place"),
+    path("destinations/", places.Places.as_view(), name="places"),
+    path("destinations/<str:name>/", places.Place.as_view(), name="place"),
+    path(
+        "destinations/<str:name>/check/",
+        places.LookAtPlace.as_view(),
+        name="look_at_place",
+    ),
     path("operations/", operations.Operations.as_view(), name="operations"),
     path(
         "operations/<uuid:operation_id>/",
@@ -139,7 +112,7 @@ urlpatterns = [
         for act, name, view in (
             ("pause", "pause", operations.Pause),
             ("resume", "resume", operations.Resume),
-            ("take-back", "take_back", operations.TakeBack),
+            ("roll-back-member", "take_back", operations.TakeBack),
         )
     ),
     path(
@@ -164,13 +137,27 @@ urlpatterns = [
     path("discovery/new/", AlsoDropIn.as_view()),
     path("discovery/stores/", stores.Stores.as_view(), name="stores"),
     path("discovery/stores/<str:name>/", stores.Store.as_view(), name="store"),
-    path("discovery/stores/<str:name>/look/", stores.Look.as_view(), name="look"),
+    path("discovery/stores/<str:name>/check/", stores.Look.as_view(), name="look"),
     path("discovery/tokens/", discovery.Tokens.as_view(), name="tokens"),
     path("discovery/tokens/<uuid:token_id>/", discovery.Token.as_view(), name="token"),
     path(
-        "discovery/tokens/<uuid:token_id>/burn/", discovery.Burn.as_view(), name="burn"
+        "discovery/tokens/<uuid:token_id>/revoke/",
+        discovery.Burn.as_view(),
+        name="burn",
     ),
     path("schema/", Schema.as_view(), name="schema"),
     path("docs/", Docs.as_view(), name="docs"),
-    re_path(r"^.*$", Nothing.as_view()),
 ]
+
+
+def _old_routes() -> Iterator[URLPattern]:
+    """Serve each old path with the view of its current one."""
+    parameter = re.compile(r"<\w+:(\w+)>")
+    by_path = {parameter.sub(r"{\1}", str(each.pattern)): each for each in _ROUTES}
+    for old, current in OLD_ROUTES.items():
+        route = by_path[current.path]
+        converters = {m[1]: m[0] for m in parameter.finditer(str(route.pattern))}
+        yield path(old.format(**converters), route.callback, name=f"old_{route.name}")
+
+
+urlpatterns = [*_ROUTES, *_old_routes(), re_path(r"^.*$", Nothing.as_view())]

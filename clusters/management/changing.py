@@ -1,7 +1,7 @@
-"""Commands that change the members of a cluster: each says first what it survives."""
+"""The commands of the declared cluster actions, and how they print a plan."""
 
 import sys
-from argparse import Namespace
+from argparse import SUPPRESS, Namespace
 from collections.abc import Iterator
 from dataclasses import asdict
 from typing import Any, ClassVar
@@ -9,36 +9,53 @@ from typing import Any, ClassVar
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters import actions, queries
 from clusters.actions import Asker
+from clusters.actions.declared import ActionCall, ActionPlan
 from clusters.core.ledger import Reserve
+from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
+from clusters.core.members.declaration import Argument, ClusterAction
+from clusters.core.request_fields import CONTAINER_FIELDS, FieldKind
 from clusters.management.asking import Exit, PanelCommand
 from clusters.management.building import BuildingCommand
-from clusters.management.consent import may_ask, with_consent
+from clusters.management.consent import add_accept, may_ask, with_consent
+from clusters.management.requests import (
+    add_argument,
+    labels_from,
+    options_from,
+    rewrite_etcd_flags,
+)
 from clusters.management.tables import table
 from clusters.models.operation import Kind, Via
-from clusters.queries import MemberChange, Replacement, Wish
+from clusters.queries import MemberChange, Replacement
 from clusters.queries.texts import translate
 
 
-class MembersCommand(BuildingCommand):
-    """Asks for one kind of change; with `--dry-run` it only shows the plan."""
+class ActionCommand(BuildingCommand):
+    """Submits a cluster action; with `--dry-run` it only prints the plan."""
 
-    kind: ClassVar[Kind]
-    # Whether a name may have to be typed.
-    may_need_word = False
+    action: ClassVar[ClusterAction]
+
+    @classmethod
+    def for_action(cls, action: ClusterAction) -> type["ActionCommand"]:
+        attributes = {"help": str(action.summary), "examples": action.examples}
+        return type("Command", (cls,), {"action": action, **attributes})
+
+    def run_from_argv(self, argv: list[str]) -> None:
+        takes_etcd_flags = self.action.edits_settings
+        super().run_from_argv(rewrite_etcd_flags(argv) if takes_etcd_flags else argv)
 
     def add_arguments(self, parser: CommandParser) -> None:
+        action = self.action
+        parser.description = f"{self.help} {translate(action.details)}".strip()
         parser.add_argument("name", help=_("name of the cluster"))
-        self.add_wish(parser)
-        parser.add_argument(
-            "--accept",
-            action="append",
-            default=[],
-            metavar="CODE",
-            help=_("accept a warning by its code (repeatable)"),
-        )
-        if self.may_need_word:
+        if action.per_member:
+            parser.add_argument("member", help=_("name or ID of the member"))
+        for argument in action.arguments:
+            _add_argument(parser, argument)
+        if action.edits_settings:
+            _add_settings(parser)
+        add_accept(parser)
+        if action.may_need_confirm:
             parser.add_argument(
                 "--confirm",
                 default="",
@@ -52,104 +69,103 @@ class MembersCommand(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def add_wish(self, parser: CommandParser) -> None:
-        """What this kind of change is told."""
-        parser.add_argument("member", help=_("name or ID of the member"))
-
-    def wish(self, given: Namespace) -> Wish:
-        return Wish(kind=self.kind, member=given.member)
-
     def ask(self, given: Namespace) -> Exit:
-        wish = self.wish(given)
-        found = queries.member_change(given.name, wish)
+        action = self.action
+        call = ActionCall(
+            action=action,
+            cluster=given.name,
+            member=given.member if action.per_member else "",
+            values={each.name: _value(given, each) for each in action.arguments},
+            **(_settings(given) if action.edits_settings else {}),
+        )
+        plan = call.preview()
         if given.dry_run:
-            return show_change(self, given, found)
+            return show_change(self, given, plan)
         confirm = getattr(given, "confirm", "")
-        typed = "" if confirm else self._typed(given, found)
+        typed = "" if confirm else self._typed(given, plan)
         operation = with_consent(
             self,
             given,
-            lambda codes: actions.change_members(
+            lambda codes: call.submit(
                 Asker(user=None, via=Via.COMMAND),
-                given.name,
-                wish,
                 accept=codes,
                 confirm=confirm or typed,
-                previewed=found.fingerprint if typed else "",
-                generation=found.generation,
+                previewed=plan.fingerprint if typed else "",
+                generation=plan.generation,
             ),
-            _("Do it anyway? [y/N] "),
+            _("Replace it anyway? [y/N] ")
+            if action.kind == Kind.REPLACE
+            else _("Do it anyway? [y/N] "),
         )
         return self.answer(given, operation)
 
-    def _typed(self, given: Namespace, found: MemberChange) -> str:
-        """Asked only where somebody can answer."""
-        is_refused = any(not problem.can_accept for problem in found.problems)
-        if not found.word or is_refused or given.json or not may_ask(self):
+    def _typed(self, given: Namespace, plan: ActionPlan) -> str:
+        """Prompt for the name that confirms the plan, if a user can answer."""
+        name = plan.word if isinstance(plan, MemberChange) else ""
+        is_refused = any(not problem.can_accept for problem in plan.problems)
+        if not name or is_refused or given.json or not may_ask(self):
             return ""
-        for line in change_lines(found):
+        for line in change_lines(plan):
             self.say(line)
-        self.stdout.write(_("Type %s to confirm: ") % found.word, ending="")
+        self.stdout.write(_("Type %s to confirm: ") % name, ending="")
         self.stdout.flush()
         return sys.stdin.readline().strip()
 
 
-class ClusterCommand(MembersCommand):
-    """The same of a change that needs no more than the name of the cluster."""
-
-    def add_wish(self, parser: CommandParser) -> None:
-        """Nothing more."""
-
-    def wish(self, given: Namespace) -> Wish:  # noqa: ARG002 - the name is enough
-        return Wish(kind=self.kind)
+def action_command(module: str) -> type[ActionCommand]:
+    """Return the command of the action that is named like a command module."""
+    return ActionCommand.for_action(ACTION_BY_COMMAND[module.rpartition(".")[2]])
 
 
-class ReleaseCommand(MembersCommand):
-    """Leads all members to another release of etcd."""
-
-    may_need_word = True
-
-    def add_wish(self, parser: CommandParser) -> None:
+def _add_argument(parser: CommandParser, argument: Argument) -> None:
+    if argument.positional:
         parser.add_argument(
-            "version",
-            nargs="?",
-            default="",
-            help=_("release, such as 3.6.17; empty: the next one on the way"),
+            argument.name,
+            type=int if argument.kind == FieldKind.NUMBER else str,
+            nargs=None if argument.required else "?",
+            default=None if argument.required else argument.default,
+            help=translate(argument.help),
         )
-        parser.add_argument(
-            "--image",
-            default="",
-            help=_("image that has it, if the present one's tag does not tell"),
-        )
-        add_pause_on_failure(parser)
-        add_no_snapshot(parser)
-
-    def wish(self, given: Namespace) -> Wish:
-        return Wish(
-            kind=self.kind,
-            version=given.version,
-            image=given.image,
-            pause_on_failure=given.pause_on_failure,
-            no_snapshot=given.no_snapshot,
-        )
+    elif argument.is_negated:
+        label = translate(argument.label)
+        parser.add_argument(argument.option, action="store_true", help=label)
+    else:
+        add_argument(parser, argument)
 
 
-def add_no_snapshot(parser: CommandParser) -> None:
-    """For changes that begin with one."""
+def _value(given: Namespace, argument: Argument) -> Any:
+    value = getattr(given, argument.dest)
+    return not value if argument.is_negated else value
+
+
+def _add_settings(parser: CommandParser) -> None:
     parser.add_argument(
-        "--no-snapshot",
-        action="store_true",
-        help=_("do not take a snapshot first"),
+        "option",
+        nargs="*",
+        metavar="KEY=VALUE",
+        help=_("an etcd option; `KEY=` for etcd's own default"),
     )
-
-
-def add_pause_on_failure(parser: CommandParser) -> None:
-    """For changes that members get one after the other."""
     parser.add_argument(
-        "--pause-on-failure",
-        action="store_true",
-        help=_("pause if a member does not start, instead of rolling back all"),
+        "--option", dest="flags", action="append", default=[], help=SUPPRESS
     )
+    for row in CONTAINER_FIELDS.values():
+        add_argument(parser, row)
+    parser.set_defaults(**dict.fromkeys(CONTAINER_FIELDS), label=[])
+
+
+def _settings(given: Namespace) -> dict[str, Any]:
+    """Return the options and container settings given; an empty value unsets one."""
+    options = options_from([*given.option, *given.flags])
+    named = {name: getattr(given, name) for name in ("image", "memory", "cpus")}
+    container: dict[str, Any] = {
+        name: value or None for name, value in named.items() if value is not None
+    }
+    if labels := labels_from(given.label):
+        container["labels"] = {name: value or None for name, value in labels.items()}
+    return {
+        "options": {name: None if v == "" else v for name, v in options.items()},
+        "container": container,
+    }
 
 
 def show_change(
@@ -187,7 +203,7 @@ def change_lines(found: MemberChange | Replacement) -> Iterator[str]:
     yield from table([headings, *(_row(when, then) for when, then in moments)])
     if isinstance(found, MemberChange) and found.way:
         rows = ((each.version, each.reason, each.back) for each in found.way)
-        yield from table([(_("RELEASE"), _("WHY"), _("GOING BACK")), *rows])
+        yield from table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
     if isinstance(found, MemberChange):
         yield from (f"{each.name}: {each.old} -> {each.new}" for each in found.settings)
     for problem in found.problems:

@@ -2,9 +2,10 @@
 
 import sys
 from argparse import Namespace
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TypeVar
 
+from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.core.errors import SpecError
@@ -12,6 +13,16 @@ from clusters.management.asking import Exit, PanelCommand
 from clusters.queries.texts import translate
 
 Result = TypeVar("Result")
+
+
+def add_accept(parser: CommandParser) -> None:
+    parser.add_argument(
+        "--accept",
+        action="append",
+        default=[],
+        metavar="CODE",
+        help=_("accept a warning by its code (repeatable)"),
+    )
 
 
 def with_consent(
@@ -40,12 +51,20 @@ def with_consent(
             accepted += tuple(problem.code for problem in refusal.problems)
 
 
-def typed(command: PanelCommand, given: Namespace, name: str, question: str) -> str:
-    """The name that confirms: as it was given, or as a person types it now."""
+def typed(
+    command: PanelCommand,
+    given: Namespace,
+    name: str,
+    question: str,
+    preamble: Iterable[str] = (),
+) -> str:
+    """Return `--confirm`, or prompt for the name at a terminal, after `preamble`."""
     if given.confirm is not None:
         return str(given.confirm)
     if given.json or not sys.stdin.isatty():
         return ""
+    for line in preamble:
+        command.say(line)
     command.stdout.write(question % name, ending="")
     command.stdout.flush()
     return sys.stdin.readline().strip()

@@ -1,376 +1,131 @@
-"""Say what a change of members does, and let it be confirmed."""
+"""The pages of the declared cluster actions: the form, its plan, the confirmation."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
+from dataclasses import replace as with_fields
 from functools import partial
+from typing import Any
 from uuid import uuid4
 
 from django.http import HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import redirect, render
-from django.utils.functional import Promise
-from django.utils.translation import gettext_lazy as _
+from django.urls import URLPattern, path
 from django.views.decorators.http import require_http_methods
 
-from clusters import actions, queries
-from clusters.actions.asking import authorise
-from clusters.core.errors import (
-    ConflictError,
-    IdempotencyError,
-    Problem,
-    SpecError,
-)
+from clusters import queries
+from clusters.actions.declared import ActionCall, ActionPlan
+from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.member_rules import BREAKS_QUORUM
-from clusters.core.operations import OPERATIONS
+from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
+from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.plan import StepKind
+from clusters.core.request_fields import FieldKind
+from clusters.core.text import Text
 from clusters.core.topology import SIZES
-from clusters.models import Operation
 from clusters.models.operation import Kind
-from clusters.queries import MemberChange, Replacement, Wish
+from clusters.queries import MemberChange
 from clusters.queries.texts import translate
 from clusters.web.answers import INVALID, asker, is_part, page, status_of, told
 from clusters.web.option_form import OptionsForm
-from clusters.web.parameters import whole_number, words
+from clusters.web.parameters import clean, whole_number, words
 
-_MOST_CODES = 9
+_MAX_CODES = 9
 # Above every valid value, so that a long one is refused and not cut to a valid one.
-_LONGEST_INPUT = 1000
+_MAX_INPUT = 1000
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Wording:
-    """What a page says of a change.
+class ActionField:
+    """An argument with its submitted value, as the templates render it."""
 
-    `{name}` is the member, or the cluster; `{version}` is the release that it gets,
-    and `{size}` its number of members afterwards.
-    """
-
-    title: str | Promise
-    does: str | Promise
-    button: str | Promise
-    icon: str = "check"
-    foot: str | Promise = ""
+    name: str
+    label: str
+    help: str
+    value: Any
+    is_flag: bool
+    is_offered: bool
 
 
-_KEPT = _("Data that is still there is kept for a day.")
-WORDINGS: Mapping[str, Wording] = {
-    "replace": Wording(
-        title=_("Replace {name}?"),
-        does=_(
-            "A new member of the same name starts on the same host, with the same "
-            "ports, and copies the data from the other members."
-        ),
-        button=_("Replace {name}"),
-        icon="again",
-        foot=_KEPT,
-    ),
-    "remove": Wording(
-        title=_("Remove {name}?"),
-        does=_("It leaves the cluster for good; the others go on."),
-        button=_("Remove {name}"),
-        icon="trash",
-        foot=_KEPT,
-    ),
-    "lead": Wording(
-        title=_("Make {name} the leader?"),
-        does=_("Writes pause for about a tenth of a second."),
-        button=_("Make {name} the leader"),
-        icon="crown",
-    ),
-    "stop": Wording(
-        title=_("Stop {name}?"),
-        does=_("It stays stopped until somebody starts it. Its data stays."),
-        button=_("Stop {name}"),
-        icon="block",
-    ),
-    "start": Wording(
-        title=_("Start {name}?"),
-        does=_("It catches up with the others and serves again."),
-        button=_("Start {name}"),
-    ),
-    "restart": Wording(
-        title=_("Restart {name}?"),
-        does=_("It ends in good order and starts again, with the same data."),
-        button=_("Restart {name}"),
-        icon="again",
-    ),
-    "add": Wording(
-        title=_("Add a member to {name}"),
-        does=_("It copies the data from the others and votes once it has caught up."),
-        button=_("Add the member"),
-        icon="plus",
-    ),
-    "keep": Wording(
-        title=_("Keep the members of {name} as they are?"),
-        does=_(
-            "Somebody has changed etcd's member list by hand. The definition will "
-            "follow it."
-        ),
-        button=_("Change the definition"),
-        foot=_KEPT,
-    ),
-    "align": Wording(
-        title=_("Restore the members of {name}?"),
-        does=_(
-            "Somebody has changed etcd's member list by hand. The cluster gets the "
-            "members of its definition again."
-        ),
-        button=_("Restore the members"),
-        foot=_KEPT,
-    ),
-    "configure": Wording(
-        title=_("Change the options of {name}"),
-        does=_(
-            "Members restart one at a time with the new settings, the leader last. If "
-            "one does not start, all changes are rolled back."
-        ),
-        button=_("Change the options"),
-    ),
-    "upgrade": Wording(
-        title=_("Upgrade {name}"),
-        does=_(
-            "Members restart one at a time with the newer release, the leader last. If "
-            "one does not start, all changes are rolled back."
-        ),
-        button=_("Upgrade to {version}"),
-        icon="up",
-    ),
-    "downgrade": Wording(
-        title=_("Downgrade {name}"),
-        does=_(
-            "etcd first prepares the data for the older release. Then members restart "
-            "with it one at a time, the leader last."
-        ),
-        button=_("Downgrade to {version}"),
-        icon="down",
-    ),
-    "all_restart": Wording(
-        title=_("Restart all members of {name}?"),
-        does=_("They restart one after the other, the leader last; the others serve."),
-        button=_("Restart them"),
-        icon="again",
-    ),
-    "all_compact": Wording(
-        title=_("Compact {name}?"),
-        does=_(
-            "Old revisions are dropped: clients can no longer read them. "
-            "The present values stay."
-        ),
-        button=_("Compact it"),
-        icon="press",
-    ),
-    "all_defragment": Wording(
-        title=_("Defragment {name}?"),
-        does=_(
-            "One member after the other, the leader last. "
-            "Each pauses while its file is rewritten."
-        ),
-        button=_("Defragment it"),
-        icon="rows",
-    ),
-    "all_clear_alarms": Wording(
-        title=_("Clear the alarms of {name}?"),
-        does=_(
-            "Disarms the alarms that no longer apply, then checks that the cluster "
-            "accepts writes. The alarm of a full database or a corrupt member stays."
-        ),
-        button=_("Clear them"),
-        icon="bell",
-    ),
-    "all_free_space": Wording(
-        title=_("Free space in {name}?"),
-        does=_(
-            "Old revisions are dropped, then each member is defragmented, "
-            "one after the other, and the alarm is cleared."
-        ),
-        button=_("Free space"),
-        icon="disk",
-    ),
-    "resize": Wording(
-        title=_("Resize {name}"),
-        does=_(
-            "Members join or leave one after the other; the cluster serves all the "
-            "time."
-        ),
-        button=_("Resize to {size}"),
-    ),
-}
-
-Change = MemberChange | Replacement
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Asked:
-    """What a page is about; the form of options is there when those are to change."""
-
-    kind: str
-    wish: Wish | None = None
-    options: OptionsForm | None = None
-
-
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def replace(request: HttpRequest, name: str, member: str) -> HttpResponse:
-    """A new member in place of one."""
-
-    def ask() -> Operation:
-        return actions.replace_member(
-            asker(request, key=words(request.POST, "key")),
-            name,
-            member,
-            accept=request.POST.getlist("accept")[:_MOST_CODES],
-            generation=whole_number(request.POST.get("generation", "")) or None,
-            previewed=words(request.POST, "previewed"),
+def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
+    return [
+        path(
+            f"clusters/<slug:name>/{action.path}",
+            action_page,
+            {"action": action},
+            name=action.url_name,
         )
-
-    asked = Asked(kind="replace")
-    return _answer(request, asked, lambda: queries.replacement(name, member), ask)
-
-
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def act(request: HttpRequest, name: str, member: str, kind: str) -> HttpResponse:
-    """Something that is done to one member."""
-    return _change(request, name, Wish(kind=Kind(kind), member=member))
+        for action in actions
+    ]
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @page
-def add(request: HttpRequest, name: str) -> HttpResponse:
-    """One member more."""
-    sent = _sent(request)
-    host = words(sent, "host")
-    wish = Wish(
-        kind=Kind.ADD, name=words(sent, "member"), hosts=(host,) if host else ()
-    )
-    return _change(request, name, wish)
-
-
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def resize(request: HttpRequest, name: str) -> HttpResponse:
-    """Another number of members."""
-    sent = _sent(request)
-    host, size = words(sent, "host"), whole_number(sent.get("size", ""))
-    if not size and request.method != "POST":
+def action_page(
+    request: HttpRequest, name: str, action: ClusterAction, member: str = ""
+) -> HttpResponse:
+    """Show the plan of an action, or submit the action when it is confirmed."""
+    sent = request.POST if request.method == "POST" else request.GET
+    values = {each.name: _value(sent, each) for each in action.arguments}
+    if values.get("size") == 0 and request.method != "POST":
         now = queries.cluster_row(name).size
-        size = next((each for each in SIZES if each > now), SIZES[-2])
-    wish = Wish(
-        kind=Kind.RESIZE,
-        size=size,
-        hosts=(host,) if host else (),
-        no_snapshot=sent.get("no_snapshot") == "on",
-    )
-    return _change(request, name, wish)
+        values["size"] = next((each for each in SIZES if each > now), SIZES[-2])
+    call = ActionCall(action=action, cluster=name, member=member, values=values)
+    is_preview = request.method != "POST" or sent.get("intent") == "plan"
+    if not is_preview:
+        call.authorize(asker(request))
+    options = None
+    if action.edits_settings:
+        current = queries.cluster_options(name), queries.container_settings(name)
+        options = OptionsForm(sent, *current)
+        call = with_fields(
+            call, options=options.changes, container=options.container_changes
+        )
+    if is_preview:
+        return _show(request, call, options)
+    return _submit(request, call, options)
 
 
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def align(request: HttpRequest, name: str) -> HttpResponse:
-    """Make etcd's member list and the definition agree."""
-    keeps = _sent(request).get("keep") == "on"
-    return _change(request, name, Wish(kind=Kind.ALIGN, keeps=keeps))
+def _value(sent: QueryDict, argument: Argument) -> Any:
+    """Return the JSON value of a form field. The action validates it."""
+    match argument.kind:
+        case FieldKind.FLAG:
+            return (sent.get(argument.dest) == "on") != argument.is_negated
+        case FieldKind.NUMBER:
+            return whole_number(sent.get(argument.dest, "")) or argument.default
+        case FieldKind.TEXTS:
+            texts = (clean(each, _MAX_INPUT) for each in sent.getlist(argument.dest))
+            return tuple(filter(None, texts))
+        case _:
+            return words(sent, argument.dest, _MAX_INPUT) or argument.default
 
 
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def act_on_all(request: HttpRequest, name: str, kind: str) -> HttpResponse:
-    """Something that is done to all members, one after the other."""
-    return _change(request, name, Wish(kind=Kind(kind)))
-
-
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def configure(request: HttpRequest, name: str) -> HttpResponse:
-    """Other etcd options, or other containers."""
-    if not _is_preview(request):
-        authorise(asker(request))
-    now, container = queries.cluster_options(name), queries.container_settings(name)
-    form = OptionsForm(_sent(request), now, container)
-    wish = Wish(
-        kind=Kind.CONFIGURE,
-        options=form.changes,
-        container=form.container_changes,
-        pause_on_failure=_pauses(request),
-    )
-    return _change(request, name, wish, form)
-
-
-@require_http_methods(["GET", "HEAD", "POST"])
-@page
-def change_release(request: HttpRequest, name: str, kind: str) -> HttpResponse:
-    """Another release of etcd."""
-    sent = _sent(request)
-    version, image = words(sent, "version"), words(sent, "image", _LONGEST_INPUT)
-    wish = Wish(
-        kind=Kind(kind),
-        version=version,
-        image=image,
-        pause_on_failure=_pauses(request),
-        no_snapshot=sent.get("no_snapshot") == "on",
-    )
-    return _change(request, name, wish)
-
-
-def _is_preview(request: HttpRequest) -> bool:
-    return request.method != "POST" or request.POST.get("intent") == "plan"
-
-
-def _sent(request: HttpRequest) -> QueryDict:
-    return request.POST if request.method == "POST" else request.GET
-
-
-def _pauses(request: HttpRequest) -> bool:
-    """Whether it waits for a person when a member does not come back."""
-    return _sent(request).get("pause_on_failure") == "on"
-
-
-def _change(
-    request: HttpRequest, name: str, wish: Wish, options: OptionsForm | None = None
+def _submit(
+    request: HttpRequest, call: ActionCall, options: OptionsForm | None
 ) -> HttpResponse:
-    def ask() -> Operation:
-        # Whoever sees the page of a removal and presses its button means the member.
-        confirm = words(request.POST, "confirm") or wish.member
-        return actions.change_members(
+    show = partial(_show, request, call, options)
+    if options and not options.is_valid():
+        return show(status=INVALID)
+    try:
+        operation = call.submit(
             asker(request, key=words(request.POST, "key")),
-            name,
-            wish,
-            accept=request.POST.getlist("accept")[:_MOST_CODES],
-            confirm=confirm,
+            accept=request.POST.getlist("accept")[:_MAX_CODES],
+            # On the page of a removal, pressing the button confirms the member.
+            confirm=words(request.POST, "confirm") or call.member,
             generation=whole_number(request.POST.get("generation", "")) or None,
             previewed=words(request.POST, "previewed"),
         )
-
-    def look() -> MemberChange:
-        return queries.member_change(name, wish)
-
-    asked = Asked(kind=wish.kind, wish=wish, options=options)
-    return _answer(request, asked, look, ask)
-
-
-def _answer(
-    request: HttpRequest,
-    asked: Asked,
-    look: Callable[[], Change],
-    ask: Callable[[], Operation],
-) -> HttpResponse:
-    show = partial(_show, request, asked)
-    if _is_preview(request):
-        return show(look())
-    authorise(asker(request))
-    if asked.options and not asked.options.is_valid():
-        return show(look(), status=INVALID)
-    try:
-        operation = ask()
     except SpecError:
-        return show(look(), status=INVALID)
+        return show(status=INVALID)
     except (ConflictError, IdempotencyError) as error:
-        return show(look(), conflict=told(error), status=status_of(error))
+        return show(conflict=told(error), status=status_of(error))
     return redirect("operation", operation_id=operation.pk)
 
 
-def _without_field(found: Change, options: OptionsForm) -> tuple[Problem, ...]:
-    """What is wrong with one option stands beside it; at first nothing is. Warnings
-    stand where they can be accepted."""
+def _without_field(found: ActionPlan, options: OptionsForm) -> tuple[Problem, ...]:
+    """Attach errors to their option fields, and return the warnings and the rest.
+
+    A form that was not submitted yet has no problems.
+    """
     if not options.is_asked:
         return ()
     options.add_problems(p for p in found.problems if not p.can_accept)
@@ -379,52 +134,65 @@ def _without_field(found: Change, options: OptionsForm) -> tuple[Problem, ...]:
     )
 
 
-def _wording(kind: str, wish: Wish | None) -> Wording:
-    if wish is not None and wish.keeps:
-        return WORDINGS["keep"]
-    is_of_all = wish is not None and not wish.member and f"all_{kind}" in WORDINGS
-    return WORDINGS[f"all_{kind}" if is_of_all else kind]
+def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionField:
+    value = call.values[argument.name]
+    value = not value if argument.is_negated else value
+    # Skipping the snapshot is offered only where there is one to skip.
+    is_moot = argument.name == "snapshot" and not value and not _takes_snapshot(plan)
+    return ActionField(
+        name=argument.dest,
+        label=translate(argument.label),
+        help=translate(argument.help),
+        value=value,
+        is_flag=argument.kind == FieldKind.FLAG,
+        # A flag that selects the page's text is set by the link to the page.
+        is_offered=not is_moot and argument.name not in call.action.page_if,
+    )
 
 
-def _begins_with_copy(found: Change) -> bool:
-    return any(step.kind == StepKind.COPY_FIRST for step in found.steps)
+def _takes_snapshot(plan: ActionPlan) -> bool:
+    return any(step.kind == StepKind.COPY_FIRST for step in plan.steps)
 
 
-def _filled(words: str | Promise, about: str, found: Change) -> str:
-    version = found.version if isinstance(found, MemberChange) else ""
-    text = str(words).replace("{size}", str(found.ledger.after.voters))
-    return text.replace("{name}", about).replace("{version}", version)
+def _filled(text: Text, plan: ActionPlan) -> str:
+    return translate(text).format(
+        name=plan.member or plan.cluster,
+        size=plan.ledger.after.voters,
+        version=plan.version if isinstance(plan, MemberChange) else "",
+    )
 
 
 def _show(
     request: HttpRequest,
-    asked: Asked,
-    found: Change,
+    call: ActionCall,
+    options: OptionsForm | None,
     *,
     conflict: dict[str, object] | None = None,
     status: int = 200,
 ) -> HttpResponse:
-    wish, options = asked.wish, asked.options
-    wording = _wording(asked.kind, wish)
-    about = found.member or found.cluster
-    problems = _without_field(found, options) if options else found.problems
+    action, plan = call.action, call.preview()
+    variants = (text for flag, text in action.page_if.items() if call.values[flag])
+    text = next(variants, action.page)
+    problems = _without_field(plan, options) if options else plan.problems
+    fields = [_field(call, argument, plan) for argument in action.arguments]
     context = {
-        "change": found,
-        "moments": found.ledger.moments if found.steps else (found.ledger.now,),
-        "kind": asked.kind,
-        "title": str(wording.title).replace("{name}", about),
-        "does": wording.does,
-        "button": _filled(wording.button, about, found),
-        "icon_of_button": wording.icon,
-        "foot": wording.foot,
+        "change": plan,
+        "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
+        "kind": action.kind,
+        "title": _filled(text.title, plan),
+        "does": translate(text.description),
+        "button": _filled(text.button, plan),
+        "icon_of_button": text.icon,
+        "foot": translate(text.footnote),
+        "inputs": [field for field in fields if not field.is_flag],
+        "flags": [field for field in fields if field.is_flag],
         "refusals": [translate(p.text) for p in problems if not p.can_accept],
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
-        "may_copy": _begins_with_copy(found) or (wish and wish.no_snapshot),
-        "is_dangerous": asked.kind == "remove"
+        "is_dangerous": action.kind == Kind.REMOVE
         or any(problem.code == BREAKS_QUORUM for problem in problems),
         "options": options,
-        "can_run": bool(found.steps)
-        and all(problem.can_accept for problem in found.problems)
+        "can_run": bool(plan.steps)
+        and all(problem.can_accept for problem in plan.problems)
         and not (options and options.errors),
         "typed": words(request.POST, "confirm"),
         "needs_image": any(problem.field == "image" for problem in problems),
@@ -432,11 +200,27 @@ def _show(
         "accepted": request.POST.getlist("accept"),
         "conflict": conflict,
         "key": uuid4(),
-        "wish": wish,
-        "may_hold": bool((back := OPERATIONS[asked.kind].way_back) and back.one),
+        "wish": call.change_request(),
         "sizes": SIZES,
     }
     template = (
         "clusters/_change_preview.html" if is_part(request) else "clusters/change.html"
     )
     return render(request, template, context, status=status)
+
+
+# The views that clusters/web/urls.py routes by name.
+
+
+def act(request: HttpRequest, name: str, kind: str, member: str = "") -> HttpResponse:
+    """Show the page of the action with this operation kind."""
+    wanted = kind, bool(member)
+    action = next(a for a in CLUSTER_ACTIONS if (a.kind, a.per_member) == wanted)
+    return action_page(request, name, action, member)
+
+
+act_on_all = change_release = act
+replace, add, resize, align, configure = (
+    partial(act, kind=kind)
+    for kind in ("replace", "add", "resize", "align", "configure")
+)

@@ -6,7 +6,9 @@ from pathlib import Path
 import pytest
 from django.core.management import get_commands, load_command_class
 
+from clusters.core.old_names import OLD_COMMANDS
 from clusters.management.asking import Exit
+from tests.management import reference
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "command-line.md"
 COMMANDS = sorted(name for name, app in get_commands().items() if app == "clusters")
@@ -18,7 +20,7 @@ def hyphened(name):
 
 def chapter(name):
     return re.search(
-        rf"^## {name}\n(.*?)(?=^## |\Z)", PAGE.read_text(), re.DOTALL | re.MULTILINE
+        rf"^###? {name}\n(.*?)(?=^##|\Z)", PAGE.read_text(), re.DOTALL | re.MULTILINE
     ).group(1)
 
 
@@ -36,6 +38,7 @@ def own_options(name):
 def test_there_are_these_commands_and_no_other():
     assert COMMANDS == [
         "accept_cluster_id",
+        "add_destination",
         "add_member",
         "add_place",
         "adopt_members",
@@ -43,10 +46,13 @@ def test_there_are_these_commands_and_no_other():
         "align_cluster",
         "cancel_operation",
         "change_cluster",
+        "change_destination",
         "change_place",
         "clear_alarms",
         "compact_cluster",
+        "create_api_token",
         "create_cluster",
+        "create_discovery_token",
         "create_store",
         "create_token",
         "defragment_cluster",
@@ -58,6 +64,8 @@ def test_there_are_these_commands_and_no_other():
         "free_space",
         "import_cluster",
         "list_clusters",
+        "list_destinations",
+        "list_discovery_tokens",
         "list_hosts",
         "list_operations",
         "list_places",
@@ -71,6 +79,7 @@ def test_there_are_these_commands_and_no_other():
         "prove_snapshot",
         "reconcile",
         "recover_cluster",
+        "remove_destination",
         "remove_member",
         "remove_place",
         "replace_member",
@@ -80,8 +89,10 @@ def test_there_are_these_commands_and_no_other():
         "restore_cluster",
         "resume_operation",
         "retry_operation",
+        "roll_back_member",
         "save_snapshot",
         "schedule_snapshots",
+        "set_credentials",
         "set_login",
         "set_options",
         "set_role",
@@ -89,10 +100,12 @@ def test_there_are_these_commands_and_no_other():
         "snapshot_cluster",
         "start_member",
         "stop_member",
+        "sync_members",
         "take_member_back",
         "undo_restore",
         "upgrade_cluster",
         "upload_snapshot",
+        "verify_snapshot",
     ]
 
 
@@ -102,12 +115,27 @@ def options_in(title):
     return set(re.findall(r"`(--[a-z-]+)", "".join(rows)))
 
 
-@pytest.mark.parametrize("name", COMMANDS)
+@pytest.mark.parametrize("name", sorted({*COMMANDS} - {*OLD_COMMANDS}))
 def test_its_chapter_names_every_option_and_no_other(name):
     own = own_options(name) - options_in("Common options")
     assert options_in(hyphened(name)) == own
     assert f"`etcdpanel {hyphened(name)}" in chapter(hyphened(name))
     assert f"(#{hyphened(name)})" in PAGE.read_text()
+
+
+def test_the_page_is_current():
+    page = PAGE.read_text(encoding="utf-8")
+
+    assert reference.render(page) == page, "run `make docs`"
+
+
+def test_regenerating_restores_the_help_and_keeps_the_notes():
+    page = PAGE.read_text(encoding="utf-8")
+    edited = page.replace("It deletes no file.", "A new note.")
+    outdated = edited.replace("Restart a member.", "Outdated help.")
+
+    assert page != edited != outdated
+    assert reference.render(outdated) == edited
 
 
 def test_every_exit_code_is_explained():

@@ -14,7 +14,7 @@ def _nobody_goes_there(monkeypatch):
 def test_one_is_added_listed_and_removed(manage, db, tmp_path):
     secret = tmp_path / "secret"
     secret.write_text("canary-7c1e\n")
-    assert manage("list_places").out.startswith("No places")
+    assert manage("list_places").out.startswith("No destinations")
     key = ("--access-key", "id", "--secret-key-file", str(secret))
     done = manage("add_place", "offsite", "s3://backups", *key)
     assert done.code == 0

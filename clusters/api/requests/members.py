@@ -1,4 +1,4 @@
-"""What is asked of the members of a cluster."""
+"""Request bodies and queries of the cluster actions."""
 
 from typing import Any
 
@@ -6,20 +6,24 @@ from rest_framework import serializers
 
 from clusters.api.fields import (
     LONGEST_LABEL,
-    Flag,
     Options,
     OptionValue,
     StrictSerializer,
     Text,
     Texts,
     Whole,
+    body_fields,
 )
 from clusters.api.requests.base import LARGEST_NUMBER
 from clusters.core.container_settings import SETTINGS
+from clusters.core.members.declaration import ClusterAction
+from clusters.models.operation import Kind
 
 _GENERATION = (
     "The generation you last read. The request is refused if it has changed since."
 )
+# Actions may share a body, and the OpenAPI schema needs one class per name.
+_BODIES: dict[str, type[StrictSerializer]] = {}
 
 
 class ReplaceBody(StrictSerializer):
@@ -32,7 +36,7 @@ class ReplaceBody(StrictSerializer):
 
 
 class ActBody(ReplaceBody):
-    """How to do it."""
+    """The confirmation of an action."""
 
     accept = Texts(
         default=(), help_text="Codes of warnings to accept, such as breaks_quorum."
@@ -41,34 +45,6 @@ class ActBody(ReplaceBody):
         default="",
         allow_blank=True,
         help_text="The cluster's name, if you accept breaks_quorum.",
-    )
-
-
-class AddBody(ActBody):
-    """The new member. The panel chooses what you leave out."""
-
-    host = Text(default="", allow_blank=True, help_text="Host to run it on.")
-    name = Text(default="", allow_blank=True, help_text="Name of the member.")
-
-
-class ResizeBody(ActBody):
-    """The new size."""
-
-    size = Whole(help_text="Number of voters afterwards: 1, 3, 5 or 7.")
-    hosts = Texts(default=(), help_text="Hosts for new members, in turn.")
-    snapshot = Flag(
-        default=True,
-        help_text="Take a snapshot first if fewer than 3 members will be left.",
-    )
-
-
-class RollingBody(ActBody):
-    """A change that members get one after the other."""
-
-    pause_on_failure = Flag(
-        default=False,
-        help_text="If a member does not come back, pause the operation until somebody "
-        "decides. False: all members get what they had before.",
     )
 
 
@@ -104,8 +80,8 @@ def take_container(body: dict[str, Any]) -> dict[str, Any]:
     return {name: body.pop(name) for name in SETTINGS if name in body}
 
 
-class OptionsBody(ContainerBody, RollingBody):
-    """Other etcd options, or other containers."""
+class SettingsBody(ContainerBody):
+    """Changes of etcd options and container settings."""
 
     options = Options(
         child=OptionValue(allow_null=True),
@@ -114,36 +90,23 @@ class OptionsBody(ContainerBody, RollingBody):
     )
 
 
-class ReleaseBody(RollingBody):
-    """Another release."""
-
-    version = Text(
-        default="",
-        allow_blank=True,
-        help_text="Such as 3.6.17, or 3.6 for its newest patch. "
-        "Empty: the next one on the way.",
-    )
-    image = Text(
-        default="",
-        allow_blank=True,
-        help_text="The image that has it, if the tag of the present one does not tell "
-        "its version.",
-    )
-    snapshot = Flag(default=True, help_text="Take a snapshot first.")
-
-
-class AlignBody(ActBody):
-    """Which of the two follows the other."""
-
-    keep = Flag(
-        default=False,
-        help_text="True: the definition follows etcd's member list. False: the cluster "
-        "gets the members of its definition.",
-    )
+def action_body(action: ClusterAction) -> type[StrictSerializer]:
+    """Return the serializer of an action's request body."""
+    if action.kind == Kind.REPLACE:
+        return ReplaceBody
+    if not action.arguments and not action.edits_settings:
+        return ActBody
+    name = action.body_name or action.command.title().replace("_", "") + "Body"
+    fields: dict[str, Any] = {"__doc__": "The arguments of the action."}
+    for each in action.arguments:
+        options = {"required": True} if each.required else {}
+        fields |= body_fields({each.name: each}, **options)
+    bases = (ActBody, SettingsBody) if action.edits_settings else (ActBody,)
+    return _BODIES.setdefault(name, type(name, bases, fields))
 
 
 class DryRunQuery(StrictSerializer):
-    """Whether to do it."""
+    """The choice between a preview and the change."""
 
     dry_run = serializers.BooleanField(
         default=False, help_text="Return the plan and change nothing."
@@ -151,7 +114,7 @@ class DryRunQuery(StrictSerializer):
 
 
 class RemoveQuery(DryRunQuery):
-    """The word that makes sure."""
+    """The confirmation of a removal."""
 
     confirm = serializers.CharField(
         default="",

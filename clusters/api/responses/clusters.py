@@ -259,7 +259,8 @@ class ClusterAnswer(ClusterRowAnswer):
         help_text="Differences from the definition, as steps of a plan.",
     )
     can_align = BooleanField(
-        help_text="Somebody has changed etcd's member list by hand; `align/` makes it "
+        help_text="Somebody has changed etcd's member list by hand; `sync-members/` "
+        "makes it "
         "and the definition agree."
     )
     outdated = OutdatedAnswer(allow_null=True)

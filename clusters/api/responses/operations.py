@@ -93,7 +93,7 @@ class OperationAnswer(OperationRowAnswer):
         " not change one after the other."
     )
     latest_member = CharField(
-        help_text="The member that `take-back` rolls back; otherwise empty."
+        help_text="The member that `roll-back-member` rolls back; otherwise empty."
     )
     last_event = IntegerField(help_text="Number of the newest log line.")
     cluster_exists = BooleanField()

@@ -9,17 +9,13 @@ from rest_framework import exceptions, status
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from clusters import actions, queries
+from clusters import queries
 from clusters.api.base import ApiView
-from clusters.api.errors import by_field
-from clusters.api.responses.base import shown
 from clusters.api.responses.operations import AcceptedAnswer
-from clusters.api.responses.plans import MemberChangeAnswer
 from clusters.core.errors import NotFoundError
 from clusters.core.names import is_label
 from clusters.core.text import say
 from clusters.models import Operation
-from clusters.queries import Wish
 
 LONGEST_KEY = 200
 KEY = OpenApiParameter(
@@ -58,15 +54,3 @@ class OneCluster(ApiView):
             raise NotFoundError(
                 say("There is no such cluster."), code="no_such_cluster"
             )
-
-
-class Changing(OneCluster):
-    """Answers a change with its operation, and a dry run with its plan."""
-
-    def change(self, request: Request, name: str, wish: Wish, **how: Any) -> Response:
-        if how.pop("dry_run"):
-            found = queries.member_change(name, wish)
-            errors = by_field(found.problems)
-            return Response({**shown(MemberChangeAnswer, found), "errors": errors})
-        asker = self.asker(idempotency_key(request))
-        return accepted(actions.change_members(asker, name, wish, **how))

@@ -36,7 +36,6 @@ from clusters.api.schema import page_of
 from clusters.api.views.changes import (
     ACCEPTED,
     KEY,
-    Changing,
     OneCluster,
     accepted,
     idempotency_key,
@@ -87,7 +86,7 @@ class Clusters(ApiView):
         return Response({**shown(PlanAnswer, preview), "check": address})
 
 
-class Cluster(Changing):
+class Cluster(OneCluster):
     """One cluster."""
 
     @extend_schema(
@@ -115,7 +114,8 @@ class Cluster(Changing):
         if changes.keys() & OF_THE_MEMBERS:
             options, container = changes.pop("options", {}), take_container(changes)
             wish = Wish(kind=Kind.CONFIGURE, options=options, container=container)
-            return self.change(request, name, wish, dry_run=False, **changes)
+            actor = self.asker(idempotency_key(request))
+            return accepted(actions.change_members(actor, name, wish, **changes))
         generation = changes.pop("generation", None)
         actions.change_cluster(self.asker(), name, changes, generation)
         return Response(shown(ClusterAnswer, queries.cluster_page(name)))

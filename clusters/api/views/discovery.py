@@ -87,7 +87,7 @@ class Burn(ApiView):
     """The end of a token that nobody used."""
 
     @extend_schema(
-        operation_id="burn_discovery_token",
+        operation_id="revoke_discovery_token",
         summary="Revoke an unused token",
         request=None,
         responses=TokenAnswer,

@@ -20,8 +20,8 @@ class ClusterLogin(OneCluster):
     http_method_names = ("get", "head", "put", "delete")
 
     @extend_schema(
-        operation_id="show_cluster_login",
-        summary="Show with which user the panel logs in to a cluster",
+        operation_id="show_credentials",
+        summary="Show the etcd user of the stored credentials",
         responses=LoginAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
@@ -29,8 +29,8 @@ class ClusterLogin(OneCluster):
         return Response(shown(LoginAnswer, queries.cluster_login(name)))
 
     @extend_schema(
-        operation_id="set_cluster_login",
-        summary="Set the login of the panel to a cluster",
+        operation_id="set_credentials",
+        summary="Set the panel's etcd credentials",
         description="For clusters with authentication on (`etcdctl auth enable`). The "
         "login is tried first; if etcd refuses it, nothing changes.",
         request=LoginBody,
@@ -44,8 +44,8 @@ class ClusterLogin(OneCluster):
         return Response(shown(LoginAnswer, queries.cluster_login(name)))
 
     @extend_schema(
-        operation_id="forget_cluster_login",
-        summary="Forget the login of the panel to a cluster",
+        operation_id="remove_credentials",
+        summary="Remove the panel's etcd credentials",
         responses={204: OpenApiResponse(description="Forgotten.")},
     )
     def delete(self, request: Request, name: str) -> Response:

@@ -106,7 +106,7 @@ class TakeBack(ApiView):
     """One member as it was."""
 
     @extend_schema(
-        operation_id="take_member_back",
+        operation_id="roll_back_member",
         summary="Roll back one member in a paused operation",
         description="`latest_member` gets its earlier options or release again; then "
         "the operation is paused as before. To roll back all members, cancel it.",

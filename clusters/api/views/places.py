@@ -23,8 +23,8 @@ class Places(ApiView):
     """All of them."""
 
     @extend_schema(
-        operation_id="list_places",
-        summary="List the places that keep copies of snapshots",
+        operation_id="list_destinations",
+        summary="List backup destinations",
         responses=page_of(PlaceAnswer),
     )
     def get(self, request: Request) -> Response:
@@ -33,8 +33,8 @@ class Places(ApiView):
         return page(request, places, after=None)
 
     @extend_schema(
-        operation_id="add_place",
-        summary="Add a place that keeps copies of snapshots",
+        operation_id="add_destination",
+        summary="Add a backup destination",
         description="A worker opens it at once, lists what lies there and copies all "
         "snapshots of the panel there, now and from then on.",
         request=PlaceBody,
@@ -56,8 +56,8 @@ class Place(ApiView):
     """One place."""
 
     @extend_schema(
-        operation_id="show_place",
-        summary="Show a place and whether it can be used",
+        operation_id="show_destination",
+        summary="Show a backup destination and its status",
         responses=PlaceAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
@@ -65,7 +65,7 @@ class Place(ApiView):
         return Response(shown(PlaceAnswer, queries.place_row(name)))
 
     @extend_schema(
-        operation_id="change_place",
+        operation_id="change_destination",
         summary="Replace the access key of a bucket",
         request=KeyBody,
         responses=PlaceAnswer,
@@ -78,10 +78,10 @@ class Place(ApiView):
         return Response(shown(PlaceAnswer, queries.place_row(name)))
 
     @extend_schema(
-        operation_id="remove_place",
-        summary="Remove a place from the panel",
+        operation_id="remove_destination",
+        summary="Remove a backup destination from the panel",
         parameters=[PlaceDeleteQuery],
-        responses={204: OpenApiResponse(description="What lies there stays.")},
+        responses={204: OpenApiResponse(description="The copies there are kept.")},
     )
     def delete(self, request: Request, name: str) -> Response:
         query = asked(request, PlaceDeleteQuery)
@@ -96,8 +96,8 @@ class LookAtPlace(ApiView):
         return [CheckThrottle()]
 
     @extend_schema(
-        operation_id="look_at_place",
-        summary="Open a place again and list what lies there",
+        operation_id="check_destination",
+        summary="Check a backup destination and list its snapshots",
         request=None,
         responses={
             202: OpenApiResponse(
@@ -117,7 +117,7 @@ class Fetch(ApiView):
 
     @extend_schema(
         operation_id="fetch_snapshot",
-        summary="Copy a snapshot from another place to the panel's disk",
+        summary="Copy a snapshot from a backup destination to the panel's disk",
         description="A restore does so by itself; a download needs it first.",
         request=None,
         responses={

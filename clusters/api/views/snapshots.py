@@ -163,8 +163,8 @@ class Prove(ApiView):
     """A snapshot that is tried."""
 
     @extend_schema(
-        operation_id="prove_snapshot",
-        summary="Test whether a snapshot can be restored",
+        operation_id="verify_snapshot",
+        summary="Verify a snapshot by a test restore",
         description="A member is started on it for a moment, and what it holds is "
         "compared with what the cluster held.",
         parameters=[KEY],

@@ -138,7 +138,7 @@ class Look(OneStore):
         return [CheckThrottle()]
 
     @extend_schema(
-        operation_id="look_at_store",
+        operation_id="check_store",
         summary="Check a discovery store again",
         request=None,
         responses={

@@ -19,7 +19,7 @@ from clusters.models.operation import Via
 class Command(PanelCommand):
     """Changes only what is named."""
 
-    help = gettext_noop("Change what the panel does to a cluster by itself.")
+    help = gettext_noop("Change a cluster's automatic repair and maintenance.")
     examples = ("shop --replace-after 15m", "shop --repair off")
 
     def add_arguments(self, parser: CommandParser) -> None:

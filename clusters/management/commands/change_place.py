@@ -1,47 +1,5 @@
-"""Replace the key of a place for copies from the command line."""
+"""The old name of the `change-destination` command."""
 
-from argparse import Namespace
-from dataclasses import asdict
+from clusters.management.old_names import renamed_command
 
-from django.core.management.base import CommandParser
-from django.utils.translation import gettext as _
-from django.utils.translation import gettext_noop
-
-from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.files import text_of
-from clusters.management.places import await_look, place_table
-from clusters.models.operation import Via
-
-
-class Command(PanelCommand):
-    """Then a worker goes there with it."""
-
-    help = gettext_noop("Replace the access key of a bucket.")
-    examples = ("offsite --access-key AKIA… --secret-key-file secret.txt",)
-
-    def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("name", help=_("name of the place"))
-        parser.add_argument(
-            "--access-key", required=True, metavar="ID", help=_("access key ID")
-        )
-        parser.add_argument(
-            "--secret-key-file",
-            required=True,
-            metavar="FILE",
-            help=_("file with the secret access key; - for standard input"),
-        )
-
-    def ask(self, given: Namespace) -> Exit:
-        secret = text_of(given.secret_key_file, field="secret-key-file").rstrip("\r\n")
-        asker = Asker(user=None, via=Via.COMMAND)
-        actions.change_key(asker, given.name, given.access_key, secret)
-        place = await_look(given.name)
-        if given.json:
-            self.print_json(asdict(place))
-        else:
-            self.say_table(place_table([place]))
-        if place.reason and not given.json:
-            self.complain(f"{place.reason} {place.cure}".rstrip())
-        return Exit.DONE if place.usable is not False else Exit.FAILED
+Command = renamed_command(__name__)

@@ -1,14 +1,5 @@
-"""Clear alarms from the command line."""
+"""The `clear-alarms` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import ClusterCommand
-from clusters.models.operation import Kind
-
-
-class Command(ClusterCommand):
-    """The leader comes last."""
-
-    help = gettext_noop("Clear the alarm of a full database.")
-    examples = ("shop",)
-    kind = Kind.CLEAR_ALARMS
+Command = action_command(__name__)

@@ -1,14 +1,5 @@
-"""Drop old revisions from the command line."""
+"""The `compact-cluster` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import ClusterCommand
-from clusters.models.operation import Kind
-
-
-class Command(ClusterCommand):
-    """The leader comes last."""
-
-    help = gettext_noop("Drop old revisions of a cluster.")
-    examples = ("shop",)
-    kind = Kind.COMPACT
+Command = action_command(__name__)

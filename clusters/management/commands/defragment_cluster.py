@@ -1,14 +1,5 @@
-"""Defragment a cluster from the command line."""
+"""The `defragment-cluster` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import ClusterCommand
-from clusters.models.operation import Kind
-
-
-class Command(ClusterCommand):
-    """The leader comes last."""
-
-    help = gettext_noop("Defragment all members, one after the other.")
-    examples = ("shop --wait",)
-    kind = Kind.DEFRAGMENT
+Command = action_command(__name__)

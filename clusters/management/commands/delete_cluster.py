@@ -1,6 +1,5 @@
 """Delete a cluster from the command line."""
 
-import sys
 from argparse import Namespace
 from collections.abc import Iterator
 
@@ -11,6 +10,7 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.management.asking import Exit
+from clusters.management.consent import typed
 from clusters.management.waiting import StartingCommand
 from clusters.models.operation import State, Via
 from clusters.queries import OperationProgress, RemovalView
@@ -32,15 +32,14 @@ class Command(StartingCommand):
         parser.add_argument(
             "--snapshot",
             action="store_true",
-            help=_("take a last snapshot before, which stays"),
+            help=_("take a final snapshot first"),
         )
         super().add_arguments(parser)
 
     def ask(self, given: Namespace) -> Exit:
         removal = queries.removal_of(given.name)
-        confirm = given.confirm
-        if confirm is None:
-            confirm = "" if given.json else self._typed(removal)
+        question = _("Type %s to delete all this: ")
+        confirm = typed(self, given, removal.name, question, _what_goes(removal))
         operation = actions.delete_cluster(
             Asker(user=None, via=Via.COMMAND),
             given.name,
@@ -54,16 +53,6 @@ class Command(StartingCommand):
 
     def succeeded(self, progress: OperationProgress) -> None:
         self.say(_("%s is deleted.") % progress.cluster)
-
-    def _typed(self, removal: RemovalView) -> str:
-        """Asked only where somebody can answer."""
-        if not sys.stdin.isatty():
-            return ""
-        for line in _what_goes(removal):
-            self.say(line)
-        self.stdout.write(_("Type %s to delete all this: ") % removal.name, ending="")
-        self.stdout.flush()
-        return sys.stdin.readline().strip()
 
 
 def _what_goes(removal: RemovalView) -> Iterator[str]:

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 from clusters import actions
 from clusters.actions import Asker
 from clusters.management.asking import Exit, PanelCommand
+from clusters.management.consent import add_accept
 from clusters.models.operation import Via
 from clusters.queries.finding import find_snapshot
 
@@ -21,13 +22,7 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("snapshot", help=_("its ID, or the first characters of it"))
-        parser.add_argument(
-            "--accept",
-            action="append",
-            default=[],
-            metavar="CODE",
-            help=_("accept a warning by its code (repeatable)"),
-        )
+        add_accept(parser)
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)

@@ -1,6 +1,5 @@
 """Let a discovery store go from the command line."""
 
-import sys
 from argparse import Namespace
 from dataclasses import asdict
 
@@ -11,6 +10,7 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.management.asking import Exit
+from clusters.management.consent import typed
 from clusters.management.waiting import StartingCommand
 from clusters.models.operation import State, Via
 from clusters.queries import OperationProgress, StorePage
@@ -33,9 +33,9 @@ class Command(StartingCommand):
 
     def ask(self, given: Namespace) -> Exit:
         store = queries.store_page(given.name)
-        confirm = given.confirm
-        if confirm is None:
-            confirm = "" if given.json else self._typed(store)
+        known = {"name": store.name, "count": store.fresh_tokens}
+        unused = _("%(name)s has %(count)s unused tokens.") % known
+        confirm = typed(self, given, store.name, _("Type %s to delete it: "), [unused])
         asker = Asker(user=None, via=Via.COMMAND)
         operation = actions.delete_store(asker, store.name, confirm=confirm)
         if operation is None:
@@ -56,13 +56,3 @@ class Command(StartingCommand):
                 % store.name
             )
         return Exit.DONE
-
-    def _typed(self, store: StorePage) -> str:
-        """Asked only where somebody can answer."""
-        if not sys.stdin.isatty():
-            return ""
-        known = {"name": store.name, "count": store.fresh_tokens}
-        self.say(_("%(name)s has %(count)s unused tokens.") % known)
-        self.stdout.write(_("Type %s to delete it: ") % store.name, ending="")
-        self.stdout.flush()
-        return sys.stdin.readline().strip()

@@ -1,14 +1,5 @@
-"""Make room in a database from the command line."""
+"""The `free-space` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import ClusterCommand
-from clusters.models.operation import Kind
-
-
-class Command(ClusterCommand):
-    """The leader comes last."""
-
-    help = gettext_noop("Compact, defragment, and clear the alarm.")
-    examples = ("shop --wait",)
-    kind = Kind.FREE_SPACE
+Command = action_command(__name__)

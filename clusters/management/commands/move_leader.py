@@ -1,14 +1,5 @@
-"""Move the leader from the command line."""
+"""The `move-leader` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import MembersCommand
-from clusters.models.operation import Kind
-
-
-class Command(MembersCommand):
-    """The member that is named leads from then on."""
-
-    help = gettext_noop("Make a member the leader of its cluster.")
-    examples = ("shop etcd2",)
-    kind = Kind.LEAD
+Command = action_command(__name__)

@@ -23,7 +23,7 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
-        parser.add_argument("--off", action="store_true", help=_("let it go again"))
+        parser.add_argument("--off", action="store_true", help=_("unpin the snapshot"))
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)

@@ -1,37 +1,5 @@
-"""Test whether a snapshot can be restored from the command line."""
+"""The old name of the `verify-snapshot` command."""
 
-from argparse import Namespace
+from clusters.management.old_names import renamed_command
 
-from django.core.management.base import CommandParser
-from django.utils.translation import gettext as _
-from django.utils.translation import gettext_noop
-
-from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.snapshots import add_snapshot_argument
-from clusters.management.waiting import StartingCommand
-from clusters.models.operation import Via
-from clusters.queries import OperationProgress
-from clusters.queries.finding import find_snapshot
-
-
-class Command(StartingCommand):
-    """A member is started on it for a moment, and goes again."""
-
-    help = gettext_noop(
-        "Test whether a snapshot can be restored, and compare what it holds."
-    )
-    examples = ("shop --wait", "1f3a9c2e --wait")
-
-    def add_arguments(self, parser: CommandParser) -> None:
-        add_snapshot_argument(parser)
-        super().add_arguments(parser)
-
-    def ask(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
-        found = find_snapshot(given.snapshot)
-        return self.answer(given, actions.prove_snapshot(asker, found))
-
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("The snapshot of %s can be restored.") % progress.cluster)
+Command = renamed_command(__name__)

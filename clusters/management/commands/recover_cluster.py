@@ -33,7 +33,7 @@ class Command(StartingCommand):
             action="append",
             default=[],
             metavar="NAME",
-            help=_("where members go whose host is away (repeatable)"),
+            help=_("new host for members whose host is unreachable (repeatable)"),
         )
         parser.add_argument(
             "--accept",

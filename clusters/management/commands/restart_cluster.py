@@ -1,15 +1,5 @@
-"""Restart the members of a cluster from the command line."""
+"""The `restart-cluster` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import ClusterCommand
-from clusters.models.operation import Kind
-
-
-class Command(ClusterCommand):
-    """The leader comes last."""
-
-    help = gettext_noop("Restart all members, one after the other.")
-    examples = ("shop --wait",)
-    kind = Kind.RESTART
-    may_need_word = True
+Command = action_command(__name__)

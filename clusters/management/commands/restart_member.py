@@ -1,15 +1,5 @@
-"""Restart a member from the command line."""
+"""The `restart-member` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import MembersCommand
-from clusters.models.operation import Kind
-
-
-class Command(MembersCommand):
-    """It ends in good order and starts again."""
-
-    help = gettext_noop("Restart a member.")
-    examples = ("shop etcd2 --wait",)
-    kind = Kind.RESTART
-    may_need_word = True
+Command = action_command(__name__)

@@ -33,12 +33,12 @@ class Command(StartingCommand):
             "--as",
             dest="new_name",
             metavar="NAME",
-            help=_("make a new cluster of it, with this name"),
+            help=_("restore as a new cluster with this name"),
         )
         way.add_argument(
             "--in-place",
             action="store_true",
-            help=_("let its own cluster go back to it; undo-restore returns"),
+            help=_("restore into the snapshot's own cluster; undo-restore reverts it"),
         )
         parser.add_argument(
             "--host",

@@ -11,6 +11,7 @@ from clusters import actions, queries
 from clusters.actions import Asker
 from clusters.core.quantities import HOUR
 from clusters.management.asking import Exit, PanelCommand
+from clusters.management.consent import add_accept
 from clusters.management.numbers import NEVER, interval
 from clusters.models.operation import Via
 from clusters.queries import ScheduleView
@@ -36,13 +37,7 @@ class Command(PanelCommand):
             ("weekly", _("keep one of each of the last N weeks")),
         ):
             parser.add_argument(f"--{name}", type=int, metavar="N", help=words)
-        parser.add_argument(
-            "--accept",
-            action="append",
-            default=[],
-            metavar="CODE",
-            help=_("accept a warning by its code (repeatable)"),
-        )
+        add_accept(parser)
 
     def ask(self, given: Namespace) -> Exit:
         changes: dict[str, int | None] = {

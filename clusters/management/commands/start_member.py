@@ -1,14 +1,5 @@
-"""Start a member from the command line."""
+"""The `start-member` command, built from its declared action."""
 
-from django.utils.translation import gettext_noop
+from clusters.management.changing import action_command
 
-from clusters.management.changing import MembersCommand
-from clusters.models.operation import Kind
-
-
-class Command(MembersCommand):
-    """It may have been stopped, or have ended by itself."""
-
-    help = gettext_noop("Start a member that is stopped.")
-    examples = ("shop etcd2 --wait",)
-    kind = Kind.START
+Command = action_command(__name__)

@@ -1,20 +1,5 @@
-"""Roll back one member in a paused operation from the command line."""
+"""The old name of the `roll-back-member` command."""
 
-from django.utils.translation import gettext as _
-from django.utils.translation import gettext_noop
+from clusters.management.old_names import renamed_command
 
-from clusters import actions
-from clusters.management.existing import OperationCommand
-
-
-class Command(OperationCommand):
-    """The latest one is as it was before its turn; then it is paused again."""
-
-    help = gettext_noop("Roll back the latest member in a paused operation.")
-    examples = ("shop --wait",)
-    wanted = ()
-    wants_pause = True
-    act = staticmethod(actions.take_member_back)
-
-    def started(self) -> str:
-        return _("Rolling back a member: %(kind)s of %(cluster)s.")
+Command = renamed_command(__name__)

@@ -1,0 +1,1 @@
+"""Changes to a running cluster: resize, replace, upgrade, options, maintenance."""

@@ -1,0 +1,452 @@
+"""The actions on a running cluster, each declared once.
+
+A declaration yields the confirmation page, the REST route with its serializer, the
+command's flags and the admin site's menu entry. Django finds commands by file name, so
+each also needs its stub in `clusters/management/commands/`.
+"""
+
+from dataclasses import replace
+from operator import not_
+
+from clusters.core.members.declaration import Argument, ClusterAction, PageText
+from clusters.core.request_fields import FieldKind
+from clusters.core.text import say
+
+_DATA_KEPT = say("Data that is still there is kept for a day.")
+_SNAPSHOT = Argument(
+    name="snapshot",
+    kind=FieldKind.FLAG,
+    otherwise=True,
+    label=say("Do not take a snapshot first"),
+    help=say("Take a snapshot first."),
+    attribute="no_snapshot",
+    convert=not_,
+)
+_PAUSE_ON_FAILURE = Argument(
+    name="pause_on_failure",
+    kind=FieldKind.FLAG,
+    label=say("If a member does not come back, pause and let me decide"),
+    help=say("If a member does not start, pause instead of rolling back all members."),
+)
+_VERSION_ARGUMENTS = (
+    Argument(
+        name="version",
+        label=say("Version"),
+        help=say(
+            "Such as 3.6.17, or 3.6 for its newest patch. Default: the next version on "
+            "the path."
+        ),
+        positional=True,
+    ),
+    Argument(
+        name="image",
+        label=say("Image"),
+        help=say(
+            "Image with that version. Needed if the tag of the current image is not a "
+            "version."
+        ),
+        sample="IMAGE",
+    ),
+    _PAUSE_ON_FAILURE,
+    _SNAPSHOT,
+)
+
+CLUSTER_ACTIONS = (
+    ClusterAction(
+        command="resize_cluster",
+        kind="resize",
+        path="resize/",
+        url_name="cluster_resize",
+        body_name="ResizeBody",
+        label=say("Resize…"),
+        summary=say("Change the number of members of a cluster."),
+        examples=("shop 5 --wait", "shop 3 --dry-run"),
+        arguments=(
+            Argument(
+                name="size",
+                kind=FieldKind.NUMBER,
+                label=say("Members afterwards"),
+                help=say("Number of voters afterwards: 1, 3, 5 or 7."),
+                positional=True,
+                required=True,
+            ),
+            Argument(
+                name="hosts",
+                kind=FieldKind.TEXTS,
+                label=say("Host of new members"),
+                help=say("Hosts for new members, in turn."),
+                argument="--host",
+                sample="NAME",
+                convert=tuple,
+            ),
+            replace(
+                _SNAPSHOT,
+                help=say("Take a snapshot first if fewer than 3 members will be left."),
+            ),
+        ),
+        page=PageText(
+            title=say("Resize {name}"),
+            description=say(
+                "Members join or leave one at a time. The cluster keeps serving."
+            ),
+            button=say("Resize to {size}"),
+        ),
+    ),
+    ClusterAction(
+        command="add_member",
+        kind="add",
+        path="members/add/",
+        url_name="member_add",
+        rest_path="members/",
+        body_name="AddBody",
+        label=say("Add a member…"),
+        summary=say("Add a member to a cluster."),
+        details=say("The new member copies the data and votes once it has caught up."),
+        examples=("shop --wait", "shop --host big --dry-run"),
+        arguments=(
+            Argument(
+                name="name",
+                label=say("Name"),
+                help=say("Name of the member. Default: the next number."),
+                argument="--member",
+                sample="NAME",
+            ),
+            Argument(
+                name="host",
+                label=say("Host of new members"),
+                help=say(
+                    "Host to run it on. Default: the one with the fewest members."
+                ),
+                sample="NAME",
+                attribute="hosts",
+                convert=lambda host: (host,) if host else (),
+            ),
+        ),
+        page=PageText(
+            title=say("Add a member to {name}"),
+            description=say(
+                "The new member copies the data and votes once it has caught up."
+            ),
+            button=say("Add the member"),
+            icon="plus",
+        ),
+    ),
+    ClusterAction(
+        command="restart_member",
+        kind="restart",
+        path="members/<str:member>/restart/",
+        url_name="member_restart",
+        may_need_confirm=True,
+        label=say("Restart…"),
+        summary=say("Restart a member."),
+        examples=("shop etcd2 --wait",),
+        page=PageText(
+            title=say("Restart {name}?"),
+            description=say(
+                "The member shuts down gracefully and starts again with the same data."
+            ),
+            button=say("Restart {name}"),
+            icon="again",
+        ),
+    ),
+    ClusterAction(
+        command="stop_member",
+        kind="stop",
+        path="members/<str:member>/stop/",
+        url_name="member_stop",
+        may_need_confirm=True,
+        label=say("Stop…"),
+        summary=say("Stop a member until you start it again."),
+        examples=("shop etcd2 --wait",),
+        page=PageText(
+            title=say("Stop {name}?"),
+            description=say(
+                "The member stays stopped until you start it. Its data is kept."
+            ),
+            button=say("Stop {name}"),
+            icon="block",
+        ),
+    ),
+    ClusterAction(
+        command="start_member",
+        kind="start",
+        path="members/<str:member>/start/",
+        url_name="member_start",
+        label=say("Start…"),
+        summary=say("Start a member that is stopped."),
+        examples=("shop etcd2 --wait",),
+        page=PageText(
+            title=say("Start {name}?"),
+            description=say("The member catches up with the others and serves again."),
+            button=say("Start {name}"),
+        ),
+    ),
+    ClusterAction(
+        command="move_leader",
+        kind="lead",
+        path="members/<str:member>/move-leader/",
+        url_name="member_lead",
+        label=say("Make leader…"),
+        summary=say("Make a member the leader of its cluster."),
+        examples=("shop etcd2",),
+        page=PageText(
+            title=say("Make {name} the leader?"),
+            description=say("Writes pause for about a tenth of a second."),
+            button=say("Make {name} the leader"),
+            icon="crown",
+        ),
+    ),
+    ClusterAction(
+        command="replace_member",
+        kind="replace",
+        path="members/<str:member>/replace/",
+        url_name="member_replace",
+        body_name="ReplaceBody",
+        label=say("Replace…"),
+        summary=say("Replace a member whose data is lost."),
+        details=say(
+            "The new member has the same name, host and ports, and copies the data "
+            "from the others, which need a quorum."
+        ),
+        examples=("shop etcd2 --wait", "shop etcd2 --dry-run"),
+        page=PageText(
+            title=say("Replace {name}?"),
+            description=say(
+                "A new member of the same name starts on the same host, with the same "
+                "ports, and copies the data from the other members."
+            ),
+            button=say("Replace {name}"),
+            icon="again",
+            footnote=_DATA_KEPT,
+        ),
+    ),
+    ClusterAction(
+        command="remove_member",
+        kind="remove",
+        path="members/<str:member>/remove/",
+        url_name="member_remove",
+        rest_path="members/<str:member>/",
+        method="delete",
+        may_need_confirm=True,
+        label=say("Remove…"),
+        summary=say("Remove a member from a cluster."),
+        details=say("Its data is kept for a day."),
+        examples=("shop etcd4 --wait", "shop etcd4 --dry-run"),
+        page=PageText(
+            title=say("Remove {name}?"),
+            description=say(
+                "The member leaves the cluster permanently. The others keep serving."
+            ),
+            button=say("Remove {name}"),
+            icon="trash",
+            footnote=_DATA_KEPT,
+        ),
+    ),
+    ClusterAction(
+        command="sync_members",
+        kind="align",
+        path="sync-members/",
+        url_name="cluster_align",
+        body_name="AlignBody",
+        label=say("Sync the member list…"),
+        summary=say("Make etcd's member list and the configuration agree."),
+        details=say("Use it after members were added or removed with etcdctl."),
+        examples=("shop --dry-run", "shop --keep"),
+        arguments=(
+            Argument(
+                name="keep",
+                kind=FieldKind.FLAG,
+                label=say("Keep the current members"),
+                help=say(
+                    "Keep etcd's member list and update the configuration. Default: "
+                    "restore the configured members."
+                ),
+                attribute="keeps",
+            ),
+        ),
+        page=PageText(
+            title=say("Restore the members of {name}?"),
+            description=say(
+                "etcd's member list was changed outside the panel. The cluster gets "
+                "its configured members back."
+            ),
+            button=say("Restore the members"),
+            footnote=_DATA_KEPT,
+        ),
+        page_if={
+            "keep": PageText(
+                title=say("Keep the members of {name} as they are?"),
+                description=say(
+                    "etcd's member list was changed outside the panel. The "
+                    "configuration is updated to match it."
+                ),
+                button=say("Update the configuration"),
+                footnote=_DATA_KEPT,
+            )
+        },
+    ),
+    ClusterAction(
+        command="set_options",
+        kind="configure",
+        path="options/",
+        url_name="cluster_options",
+        body_name="OptionsBody",
+        edits_settings=True,
+        may_need_confirm=True,
+        label=say("Change the options…"),
+        summary=say("Change the etcd options or the containers of a cluster."),
+        examples=(
+            "shop quota_backend_bytes=4GiB --wait",
+            "shop log_level= ",
+            "shop --memory 2g --label team=payments",
+            "shop --image mirror.example.org/etcd:v3.6.17",
+        ),
+        arguments=(_PAUSE_ON_FAILURE,),
+        page=PageText(
+            title=say("Change the options of {name}"),
+            description=say(
+                "Members restart one at a time with the new settings, the leader last. "
+                "If one does not start, all changes are rolled back."
+            ),
+            button=say("Change the options"),
+        ),
+    ),
+    ClusterAction(
+        command="upgrade_cluster",
+        kind="upgrade",
+        path="upgrade/",
+        url_name="cluster_upgrade",
+        body_name="ReleaseBody",
+        may_need_confirm=True,
+        label=say("Upgrade…"),
+        summary=say("Upgrade all members, one after the other."),
+        details=say("One minor version at a time. A dry run lists the upgrade path."),
+        examples=("shop --dry-run", "shop 3.6.17 --wait"),
+        arguments=_VERSION_ARGUMENTS,
+        page=PageText(
+            title=say("Upgrade {name}"),
+            description=say(
+                "Members restart one at a time with the newer version, the leader "
+                "last. If one does not start, all changes are rolled back."
+            ),
+            button=say("Upgrade to {version}"),
+            icon="up",
+        ),
+    ),
+    ClusterAction(
+        command="downgrade_cluster",
+        kind="downgrade",
+        path="downgrade/",
+        url_name="cluster_downgrade",
+        body_name="ReleaseBody",
+        may_need_confirm=True,
+        label=say("Downgrade…"),
+        summary=say("Downgrade all members, one after the other."),
+        details=say("One minor version at a time, down to 3.5."),
+        examples=("shop --dry-run", "shop 3.5.36 --wait"),
+        arguments=_VERSION_ARGUMENTS,
+        page=PageText(
+            title=say("Downgrade {name}"),
+            description=say(
+                "etcd first prepares the data for the older version. Then members "
+                "restart with it one at a time, the leader last."
+            ),
+            button=say("Downgrade to {version}"),
+            icon="down",
+        ),
+    ),
+    ClusterAction(
+        command="restart_cluster",
+        kind="restart",
+        path="restart/",
+        url_name="cluster_restart",
+        may_need_confirm=True,
+        label=say("Restart all members…"),
+        summary=say("Restart all members, one after the other."),
+        examples=("shop --wait",),
+        page=PageText(
+            title=say("Restart all members of {name}?"),
+            description=say(
+                "Members restart one at a time, the leader last. The others keep "
+                "serving."
+            ),
+            button=say("Restart all members"),
+            icon="again",
+        ),
+    ),
+    ClusterAction(
+        command="free_space",
+        kind="free_space",
+        path="free-space/",
+        url_name="cluster_free_space",
+        label=say("Compact and defragment…"),
+        summary=say("Compact, defragment, and clear the alarm."),
+        examples=("shop --wait",),
+        page=PageText(
+            title=say("Compact and defragment {name}?"),
+            description=say(
+                "Old revisions are dropped, then each member is defragmented, "
+                "one after the other, and the alarm is cleared."
+            ),
+            button=say("Compact and defragment"),
+            icon="disk",
+        ),
+    ),
+    ClusterAction(
+        command="compact_cluster",
+        kind="compact",
+        path="compact/",
+        url_name="cluster_compact",
+        label=say("Compact…"),
+        summary=say("Drop old revisions of a cluster."),
+        details=say("Clients can no longer read them."),
+        examples=("shop",),
+        page=PageText(
+            title=say("Compact {name}?"),
+            description=say(
+                "Old revisions are dropped: clients can no longer read them. "
+                "Current values are kept."
+            ),
+            button=say("Compact"),
+            icon="press",
+        ),
+    ),
+    ClusterAction(
+        command="defragment_cluster",
+        kind="defragment",
+        path="defragment/",
+        url_name="cluster_defragment",
+        label=say("Defragment…"),
+        summary=say("Defragment all members, one after the other."),
+        examples=("shop --wait",),
+        page=PageText(
+            title=say("Defragment {name}?"),
+            description=say(
+                "One member after the other, the leader last. "
+                "Each pauses while its file is rewritten."
+            ),
+            button=say("Defragment"),
+            icon="rows",
+        ),
+    ),
+    ClusterAction(
+        command="clear_alarms",
+        kind="clear_alarms",
+        path="clear-alarms/",
+        url_name="cluster_clear_alarms",
+        label=say("Clear alarms…"),
+        summary=say("Disarm the alarms that no longer apply."),
+        examples=("shop",),
+        page=PageText(
+            title=say("Clear the alarms of {name}?"),
+            description=say(
+                "Disarms the alarms that no longer apply, then checks that the cluster "
+                "accepts writes. The alarm of a full database or a corrupt member "
+                "stays."
+            ),
+            button=say("Clear alarms"),
+            icon="bell",
+        ),
+    ),
+)
+ACTION_BY_COMMAND = {action.command: action for action in CLUSTER_ACTIONS}

@@ -1,0 +1,41 @@
+"""Create an API token from the command line."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions
+from clusters.actions.tokens import LONGEST_DAYS
+from clusters.management import numbers
+from clusters.management.asking import Exit, PanelCommand
+
+
+class Command(PanelCommand):
+    """Prints the token and nothing else; it is shown only once."""
+
+    help = gettext_noop("Create an API token for a user and print it.")
+    examples = ("--user admin --name ci",)
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument(
+            "--user", required=True, help=_("an active user, who will own the token")
+        )
+        parser.add_argument("--name", required=True, help=_("what the token is for"))
+        parser.register("type", int, numbers.days)  # also takes `2w`
+        parser.add_argument(
+            "--days",
+            type=int,
+            default=LONGEST_DAYS,
+            metavar="D",
+            help=_("days until it expires (default and maximum: 365)"),
+        )
+
+    def ask(self, given: Namespace) -> Exit:
+        token = actions.create_token(given.user, given.name, days=given.days)
+        if given.json:
+            self.print_json({"token": token, "user": given.user, "name": given.name})
+        else:
+            self.say(token)
+        return Exit.DONE

@@ -1,0 +1,34 @@
+"""List backup destinations on the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import queries
+from clusters.management.asking import Exit, PanelCommand
+from clusters.management.places import disk_warnings, place_table
+
+
+class Command(PanelCommand):
+    """Prints a line per destination, then the reason for each unusable one."""
+
+    help = gettext_noop("List backup destinations.")
+    examples = ("",)
+
+    def ask(self, given: Namespace) -> Exit:
+        places = queries.place_list()
+        if given.json:
+            self.print_json([asdict(place) for place in places])
+            return Exit.DONE
+        if not places:
+            self.say(_("No destinations: snapshots are only on the panel's disk."))
+            return Exit.DONE
+        self.say_table(place_table(places))
+        for line in disk_warnings(places):
+            self.say(line)
+        for place in places:
+            if place.reason:
+                self.say(f"{place.name}: {place.reason} {place.cure}".rstrip())
+        return Exit.DONE

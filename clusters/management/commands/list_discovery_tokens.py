@@ -1,0 +1,35 @@
+"""List discovery tokens on the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import queries
+from clusters.management.asking import Exit, PanelCommand, add_limit, refuse_limit
+from clusters.management.stores import token_table
+
+
+class Command(PanelCommand):
+    """Prints a line per token, newest first."""
+
+    help = gettext_noop("List discovery tokens and the members registered with them.")
+    examples = ("--store etcd-discovery",)
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument(
+            "--store", default="", metavar="NAME", help=_("only tokens of this store")
+        )
+        add_limit(parser)
+
+    def ask(self, given: Namespace) -> Exit:
+        refuse_limit(given.limit)
+        tokens, _more = queries.token_list(store=given.store, limit=given.limit)
+        if given.json:
+            self.print_json([asdict(token) for token in tokens])
+            return Exit.DONE
+        for line in token_table(tokens):
+            self.say(line)
+        return Exit.DONE

@@ -1,0 +1,37 @@
+"""Remove a backup destination from the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions, queries
+from clusters.actions import Asker
+from clusters.management.asking import Exit, PanelCommand
+from clusters.management.consent import typed
+from clusters.models.operation import Via
+
+
+class Command(PanelCommand):
+    """The copies at the destination are kept."""
+
+    help = gettext_noop("Remove a backup destination; its copies are kept.")
+    examples = ("offsite --confirm offsite",)
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the destination"))
+        parser.add_argument("--confirm", metavar="NAME", help=_("the name again"))
+
+    def ask(self, given: Namespace) -> Exit:
+        place = queries.place_row(given.name)
+        confirm = typed(self, given, place.name, _("Type %s to remove it: "))
+        actions.remove_place(
+            Asker(user=None, via=Via.COMMAND), place.name, confirm=confirm
+        )
+        if given.json:
+            self.print_json(asdict(place))
+        else:
+            self.say(_("Removed %s from the panel; its copies stay.") % place.name)
+        return Exit.DONE

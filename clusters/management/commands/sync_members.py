@@ -1,0 +1,5 @@
+"""The `sync-members` command, built from its declared action."""
+
+from clusters.management.changing import action_command
+
+Command = action_command(__name__)

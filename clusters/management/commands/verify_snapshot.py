@@ -1,0 +1,35 @@
+"""Verify a snapshot from the command line."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions
+from clusters.actions import Asker
+from clusters.management.asking import Exit
+from clusters.management.snapshots import add_snapshot_argument
+from clusters.management.waiting import StartingCommand
+from clusters.models.operation import Via
+from clusters.queries import OperationProgress
+from clusters.queries.finding import find_snapshot
+
+
+class Command(StartingCommand):
+    """Starts a temporary member on the snapshot and compares its data."""
+
+    help = gettext_noop("Verify a snapshot by a test restore.")
+    examples = ("shop --wait", "1f3a9c2e --wait")
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        add_snapshot_argument(parser)
+        super().add_arguments(parser)
+
+    def ask(self, given: Namespace) -> Exit:
+        asker = Asker(user=None, via=Via.COMMAND)
+        found = find_snapshot(given.snapshot)
+        return self.answer(given, actions.prove_snapshot(asker, found))
+
+    def succeeded(self, progress: OperationProgress) -> None:
+        self.say(_("The snapshot of %s can be restored.") % progress.cluster)
