@@ -15,10 +15,10 @@ from clusters.models import Member
 from clusters.queries.texts import translate
 
 
-def page_link(url_name: str, label: Any, **options: Any) -> Any:
+def page_link(url_name: str, label: Any, permissions: list[str] | None = None) -> Any:
     """Return an admin action that redirects to a page of one cluster or member."""
 
-    @admin.action(description=label, **options)
+    @admin.action(description=label, permissions=permissions)
     def link(
         _admin: Any, request: HttpRequest, selected: QuerySet
     ) -> HttpResponseRedirect | None:

@@ -152,7 +152,7 @@ def test_every_declared_action_is_in_every_interface(action):
     ],
 )
 def test_an_admin_link_takes_one_row(grow, admin_client, model, link, page, noun):
-    builders.cluster_row("stock", host=grow.members.first().host)
+    builders.cluster_row("stock", host=builders.host_row("other"))
     url = reverse(f"admin:clusters_{noun}_changelist")
     rows = list(model.objects.order_by("pk").values_list("pk", flat=True))
 
