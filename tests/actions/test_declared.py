@@ -154,7 +154,8 @@ def test_every_declared_action_is_in_every_interface(action):
 def test_an_admin_link_takes_one_row(grow, admin_client, model, link, page, noun):
     builders.cluster_row("stock", host=builders.host_row("other"))
     url = reverse(f"admin:clusters_{noun}_changelist")
-    rows = list(model.objects.order_by("pk").values_list("pk", flat=True))
+    first = grow if model is Cluster else grow.members.get(name="etcd1")
+    rows = [first.pk, model.objects.exclude(pk=first.pk).first().pk]
 
     one = admin_client.post(url, {"action": link, "_selected_action": rows[:1]})
     two = admin_client.post(

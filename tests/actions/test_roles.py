@@ -7,8 +7,10 @@ from pathlib import Path
 import pytest
 
 from clusters import actions
+from clusters.actions.declared import ActionCall
 from clusters.actions.users import restrict
 from clusters.core.errors import PanelError
+from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Restriction
 from clusters.models.roles import UserRole, only_looks, role_of
 from tests.builders import asker
@@ -27,6 +29,8 @@ ASKED = sorted(set(actions.__all__) - {"Asker"} - OF_THE_SHELL)
 # What doors may take from the desk beside its actions: no one of these writes but
 # `restrict`, which the admin site asks where Django has checked the right.
 HELPERS = {
+    "ActionCall",  # `submit` writes; its role check is tested below
+    "ActionPlan",
     "Asker",
     "LONGEST_DAYS",
     "Right",
@@ -71,6 +75,13 @@ def test_who_is_disabled_is_refused(name, ann):
     with pytest.raises(PanelError) as refused:
         ask(name, ann)
     assert refused.value.code == "not_allowed"
+
+
+@pytest.mark.parametrize("action", CLUSTER_ACTIONS, ids=lambda action: action.command)
+def test_a_viewer_cannot_submit_a_declared_action(action, looker):
+    with pytest.raises(PanelError) as refused:
+        ActionCall(action=action, cluster="shop").submit(asker(looker))
+    assert refused.value.code == "only_looks"
 
 
 def test_doors_take_nothing_else_from_the_desk():
