@@ -118,7 +118,19 @@ def _old_names():
         pairs.append((f"set-role USER {old}", f"set-role USER {new}"))
     for old, route in OLD_ROUTES.items():
         pairs.append((f"/api/v1/{old}", f"/api/v1/{route.path}"))
+    pairs += _old_pages()
     return _table(("old", "current"), ((f"`{old}`", f"`{new}`") for old, new in pairs))
+
+
+def _old_pages():
+    from clusters.web.old_paths import OLD_PATHS
+    from clusters.web.urls import urlpatterns  # needs django.setup()
+
+    current = {each.name: str(each.pattern) for each in urlpatterns}
+    return [
+        [re.sub(r"<\w+:(\w+)>", r"{\1}", f"/{route}") for route in (old, current[name])]
+        for name, old in OLD_PATHS.items()
+    ]
 
 
 if __name__ == "__main__":

@@ -32,7 +32,8 @@ def sent(page):
     ],
 )
 def test_what_is_done_to_all_members_is_a_button(visitor, demo, path, kind):
-    assert visitor.get("/clusters/demo/").root.all("a", href=f"/clusters/demo/{path}/")
+    members = visitor.get("/clusters/demo/members/").root
+    assert members.all("a", href=f"/clusters/demo/{path}/")
     page = visitor.get(f"/clusters/demo/{path}/")
     assert "demo?" in page.root.one("h1").text
     assert visitor.post(f"/clusters/demo/{path}/", sent(page)).status == 302
@@ -111,9 +112,9 @@ def test_a_new_member_has_the_name_and_the_host_that_were_chosen(visitor, demo):
 
 
 def test_each_member_has_a_menu(visitor, demo):
-    page = visitor.get("/clusters/demo/")
-    links = [link["href"] for link in page.root.one("div", id="acts-etcd2").all("a")]
-    acts = ["restart", "stop", "lead", "replace", "remove"]
+    page = visitor.get("/clusters/demo/members/")
+    links = [link["href"] for link in page.root.one("div", id="menu-etcd2").all("a")]
+    acts = ["restart", "stop", "move-leader", "replace", "remove"]
     assert links == [f"{MEMBER}{act}/" for act in acts]
 
 
