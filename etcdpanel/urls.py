@@ -7,10 +7,7 @@ from django.urls import include, path
 from django.views.i18n import set_language
 
 from clusters.api.views.drop_in import AlsoDropIn
-from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.web import urls as web
 from clusters.web.account import SetPassword
-from clusters.web.changing import action_routes
 from etcdpanel.health import healthz
 
 # Here and not with Django: workers and commands have no admin site, and its pages
@@ -29,8 +26,6 @@ accounts = [
     path("set-password/<uidb64>/<token>/", SetPassword.as_view(), name="set_password"),
 ]
 
-_routed = {route.name for route in web.urlpatterns}
-
 urlpatterns = [
     path("healthz", healthz, name="healthz"),
     path("i18n/setlang/", login_not_required(set_language), name="set_language"),
@@ -40,7 +35,6 @@ urlpatterns = [
     path("new", AlsoDropIn.as_view()),
     path("new/", AlsoDropIn.as_view()),
     path("api/v1/", include("clusters.api.urls")),
-    *action_routes(each for each in CLUSTER_ACTIONS if each.url_name not in _routed),
     path("", include("clusters.web.urls")),
 ]
 

@@ -71,3 +71,21 @@ OLD_ROUTES = {
         "discovery/tokens/{token_id}/revoke/", {"POST": "burn_discovery_token"}
     ),
 }
+_CLUSTER = "clusters/<slug:name>"
+# The old path of each renamed page, by its URL name.
+OLD_PATHS = {
+    "cluster_login": f"{_CLUSTER}/login/",
+    "cluster_login_forget": f"{_CLUSTER}/login/forget/",
+    "cluster_align": f"{_CLUSTER}/align/",
+    "hands_off": f"{_CLUSTER}/hands-off/",
+    "member_lead": f"{_CLUSTER}/members/<str:member>/lead/",
+    "snapshot_prove": "snapshots/<uuid:snapshot_id>/prove/",
+    "places": "places/",
+    "place_new": "places/new/",
+    "place_key": "places/<slug:name>/key/",
+    "place_look": "places/<slug:name>/look/",
+    "place_remove": "places/<slug:name>/remove/",
+    "store_look": "stores/<slug:name>/look/",
+    "token_burn": "tokens/<uuid:token_id>/burn/",
+    "operation_take_back": "operations/<uuid:operation_id>/take-back/",
+}

@@ -1,8 +1,7 @@
 """The pages of the declared cluster actions: the form, its plan, the confirmation."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
-from dataclasses import replace as with_fields
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 from uuid import uuid4
@@ -16,7 +15,6 @@ from clusters import queries
 from clusters.actions.declared import ActionCall, ActionPlan
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.member_rules import BREAKS_QUORUM
-from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.plan import StepKind
 from clusters.core.request_fields import FieldKind
@@ -77,7 +75,7 @@ def action_page(
     if action.edits_settings:
         current = queries.cluster_options(name), queries.container_settings(name)
         options = OptionsForm(sent, *current)
-        call = with_fields(
+        call = replace(
             call, options=options.changes, container=options.container_changes
         )
     if is_preview:
@@ -207,20 +205,3 @@ def _show(
         "clusters/_change_preview.html" if is_part(request) else "clusters/change.html"
     )
     return render(request, template, context, status=status)
-
-
-# The views that clusters/web/urls.py routes by name.
-
-
-def act(request: HttpRequest, name: str, kind: str, member: str = "") -> HttpResponse:
-    """Show the page of the action with this operation kind."""
-    wanted = kind, bool(member)
-    action = next(a for a in CLUSTER_ACTIONS if (a.kind, a.per_member) == wanted)
-    return action_page(request, name, action, member)
-
-
-act_on_all = change_release = act
-replace, add, resize, align, configure = (
-    partial(act, kind=kind)
-    for kind in ("replace", "add", "resize", "align", "configure")
-)

@@ -2,6 +2,7 @@
 
 from django.urls import path
 
+from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.web import (
     account,
     adoption,
@@ -75,48 +76,7 @@ urlpatterns = [
         cluster_logins.forget,
         name="cluster_login_forget",
     ),
-    path("clusters/<slug:name>/resize/", changing.resize, name="cluster_resize"),
-    *(
-        path(
-            f"clusters/<slug:name>/{kind.replace('_', '-')}/",
-            changing.act_on_all,
-            {"kind": kind},
-            name=f"cluster_{kind}",
-        )
-        for kind in ("restart", "compact", "defragment", "clear_alarms", "free_space")
-    ),
-    path("clusters/<slug:name>/options/", changing.configure, name="cluster_options"),
-    *(
-        path(
-            f"clusters/<slug:name>/{kind}/",
-            changing.change_release,
-            {"kind": kind},
-            name=f"cluster_{kind}",
-        )
-        for kind in ("upgrade", "downgrade")
-    ),
-    path("clusters/<slug:name>/sync-members/", changing.align, name="cluster_align"),
-    path("clusters/<slug:name>/members/add/", changing.add, name="member_add"),
-    path(
-        "clusters/<slug:name>/members/<str:member>/replace/",
-        changing.replace,
-        name="member_replace",
-    ),
-    *(
-        path(
-            f"clusters/<slug:name>/members/<str:member>/{kind}/",
-            changing.act,
-            {"kind": kind},
-            name=f"member_{kind}",
-        )
-        for kind in ("remove", "stop", "start", "restart")
-    ),
-    path(
-        "clusters/<slug:name>/members/<str:member>/move-leader/",
-        changing.act,
-        {"kind": "lead"},
-        name="member_lead",
-    ),
+    *changing.action_routes(CLUSTER_ACTIONS),
     path(
         "clusters/<slug:name>/automatic-repair/", clusters.hands_off, name="hands_off"
     ),

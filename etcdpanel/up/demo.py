@@ -86,7 +86,7 @@ def token(home: Home, address: str) -> str:
 
 def new_token() -> str:
     made = subprocess.run(  # noqa: S603  # our own command
-        python("-m", "etcdpanel", "create_token", "--user", ADMIN, "--name", NAME),
+        python("-m", "etcdpanel", "create_api_token", "--user", ADMIN, "--name", NAME),
         capture_output=True,
         text=True,
         cwd=ROOT,

@@ -238,7 +238,8 @@ def test_pages_show_reason_expiry_and_a_failed_test(
     row = stored(0, "before_change")
     expires = f"{row.taken_at + timedelta(days=8):%Y-%m-%d %H:%M}"
     admin = "/admin/clusters/snapshot/"
-    for path in ("/clusters/a/", "/snapshots/", admin, f"{admin}{row.pk}/change/"):
+    tab = "/clusters/a/backups/"
+    for path in (tab, "/snapshots/", admin, f"{admin}{row.pk}/change/"):
         page = admin_client.get(path).text
         assert "before a change" in page
         assert expires in page
@@ -246,7 +247,7 @@ def test_pages_show_reason_expiry_and_a_failed_test(
     done = finish(actions.prove_snapshot(ASKER, row.pk))
     page = admin_client.get("/clusters/a/").text
     assert f"The last test restore failed. {done.explanation}" in page
-    assert "None was tested" not in page
+    assert "No snapshot has been verified" not in page
     assert queries.snapshot_row(row.pk).proof_failed
 
 

@@ -9,12 +9,14 @@ import django
 import pytest
 from django.core.management import get_commands
 
+from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel import __version__, overview
 from etcdpanel.home import ROOT
 from etcdpanel.utility import suggestions
 from tests.offline import OFFLINE
 
-OWN = [name for name, app in get_commands().items() if app == "clusters"]
+OWN = {name for name, app in get_commands().items() if app == "clusters"}
+OWN -= OLD_COMMANDS.keys()  # help lists only current names
 
 
 @pytest.fixture

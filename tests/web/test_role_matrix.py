@@ -16,6 +16,7 @@ from django.test import Client
 from django.urls import URLResolver, get_resolver
 
 from clusters import actions
+from clusters.core.old_names import OLD_ROUTES
 from clusters.models import Cluster, DiscoveryToken, Operation, Restriction, Store
 from tests import builders
 from tests.web.test_old_paths import RENAMED_PAGES
@@ -240,6 +241,18 @@ MATRIX = {
 }
 # An old page path needs the same role as its current one.
 MATRIX |= {old: MATRIX[new] for old, new in RENAMED_PAGES.items()}
+
+
+def rest_route(path):
+    """Return the URL pattern of a path in the OpenAPI schema."""
+    with_ids = re.sub(r"{(\w+_id)}", r"<uuid:\1>", path)
+    return "api/v1/" + re.sub(r"{(\w+)}", r"<str:\1>", with_ids)
+
+
+# A renamed REST route needs the same role under both paths.
+MATRIX |= {
+    rest_route(new.path): MATRIX[rest_route(old)] for old, new in OLD_ROUTES.items()
+}
 # The admin site has its own rows, in tests/admin/test_roles.py.
 ELSEWHERE = "admin/"
 
