@@ -17,6 +17,7 @@ from clusters.models.space_sample import SpaceSample
 from clusters.models.step import StepRecord
 from clusters.models.store import Store
 from clusters.models.token import ApiToken
+from clusters.models.transition import StateTransition
 
 __all__ = [
     "ApiToken",
@@ -37,6 +38,7 @@ __all__ = [
     "Snapshot",
     "SnapshotSchedule",
     "SpaceSample",
+    "StateTransition",
     "StepRecord",
     "Store",
 ]

@@ -99,11 +99,25 @@ class Cluster(models.Model):
         verbose_name=_("created by"),
     )
     created_at = models.DateTimeField(_("created"), auto_now_add=True)
+    # Empty: new, or a request is waiting for a check (engine.health.claims)
+    next_check_at = models.DateTimeField(null=True, editable=False)
 
     class Meta:
         ordering: ClassVar = ["name"]
         verbose_name = _("cluster")
         verbose_name_plural = _("clusters")
+        indexes: ClassVar = [
+            models.Index(fields=["next_check_at"], name="cluster_next_check"),
+            # Pages find the few clusters of these kinds without a scan.
+            models.Index(
+                fields=["name"], condition=models.Q(serves__gt=""), name="cluster_store"
+            ),
+            models.Index(
+                fields=["name"],
+                condition=~models.Q(ticket={}),
+                name="cluster_discovery",
+            ),
+        ]
         constraints: ClassVar = [
             models.CheckConstraint(
                 condition=models.Q(name__regex=rf"\A{DNS_LABEL.pattern}\Z"),

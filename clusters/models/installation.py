@@ -19,6 +19,8 @@ class Installation(models.Model):
     foreign_folder_seen_at = models.DateTimeField(null=True, editable=False)
     # Cluster UUIDs by retention warning code, each with the time it was raised.
     snapshot_warnings = models.JSONField(default=dict, editable=False)
+    # When a worker's pool last ran a periodic task.
+    last_task_at = models.DateTimeField(null=True, editable=False)
 
     class Meta:
         verbose_name = _("panel identity")

@@ -3,7 +3,7 @@
 import uuid
 from typing import Any, ClassVar
 
-from django.db import models
+from django.db import models, transaction
 from django.db.models import Q
 from django.db.models.functions import Now
 from django.utils import timezone
@@ -15,6 +15,7 @@ from clusters.core.outdated import Outdated
 from clusters.models.cluster import Cluster, Member
 from clusters.models.host import Host
 from clusters.models.store import Store
+from clusters.models.transition import StateTransition
 
 _SUBJECTS = ("cluster", "member", "host", "store")
 
@@ -56,6 +57,14 @@ class Observation(models.Model):
     class Meta:
         verbose_name = _("observation")
         verbose_name_plural = _("observations")
+        indexes: ClassVar = [
+            # The cluster list finds unhealthy and stale clusters without a scan.
+            models.Index(
+                fields=["status", "seen_at"],
+                condition=Q(cluster__isnull=False),
+                name="observation_cluster_state",
+            ),
+        ]
         constraints: ClassVar = [
             models.CheckConstraint(
                 condition=_ONE_SUBJECT, name="observation_of_one_subject"
@@ -82,13 +91,44 @@ class Observation(models.Model):
 
     @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:
-        """Replace what was last seen of the subject (cluster=, member=, …)."""
+        """Replace the observation of one subject (cluster=, member=, host= or store=),
+        and record a transition if its state changed."""
         fresh = {"status": status, "facts": facts, "seen_at": Now()}
-        row, is_new = cls.objects.get_or_create(
-            **subject, defaults={**fresh, "since": Now()}
+        with transaction.atomic():
+            row, is_new = cls.objects.select_for_update().get_or_create(
+                **subject, defaults={**fresh, "since": Now()}
+            )
+            new = cls(status=status, facts=facts, **subject)
+            if transition := new.transition_from(None if is_new else row):
+                transition.save()
+            if is_new:
+                return
+            if not new.continues(row):
+                fresh["since"] = Now()
+            cls.objects.filter(pk=row.pk).update(**fresh)
+
+    def continues(self, previous: "Observation") -> bool:
+        """Return whether the condition is unchanged, so that `since` stays."""
+        return _condition(self.status, self.facts) == _condition(
+            previous.status, previous.facts
         )
-        if is_new:
-            return
-        if _condition(row.status, row.facts) != _condition(status, facts):
-            fresh["since"] = Now()
-        cls.objects.filter(pk=row.pk).update(**fresh)
+
+    def transition_from(self, previous: "Observation | None") -> StateTransition | None:
+        """Return an unsaved transition if the status or the code has changed."""
+        if previous and (previous.status, previous.code) == (self.status, self.code):
+            return None
+        member = self.member
+        return StateTransition(
+            cluster_id=member.cluster_id if member else self.cluster_id,
+            member_name=member.name if member else "",
+            host_id=self.host_id,
+            store_id=self.store_id,
+            previous_status=previous.status if previous else "",
+            status=self.status,
+            code=self.code,
+        )
+
+    @property
+    def code(self) -> str:
+        """The code of the problem, if any. Members store it as `cause`."""
+        return str(self.facts.get("code") or self.facts.get("cause") or "")[:60]

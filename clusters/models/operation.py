@@ -9,6 +9,7 @@ from django.conf import settings as django_settings  # noqa: TID251 (the user mo
 from django.db import models, transaction
 from django.db.models import F, Q
 from django.db.models.functions import Coalesce, Now
+from django.db.models.lookups import In
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
@@ -301,3 +302,18 @@ class Operation(models.Model):
         freed = cls.objects.filter(pk=pk, owner=owner, fence=fence, state__in=ACTIVE)
         crashes = F("crashes") + int(crashed)
         return bool(freed.update(owner="", rung_at=None, crashes=crashes))
+
+
+@Operation._meta.get_field("state").register_lookup  # noqa: SLF001 (a documented API)
+class _StateIn(In):
+    """Writes states into the SQL as literals.
+
+    SQLite uses no partial index for an IN list of parameters, and would scan all
+    operations to find the active ones.
+    """
+
+    def process_rhs(self, compiler: Any, connection: Any) -> Any:
+        sql, states = super().process_rhs(compiler, connection)
+        if not self.rhs_is_direct_value() or not set(states) <= set(State.values):
+            return sql, states
+        return sql % tuple(f"'{state}'" for state in states), ()
