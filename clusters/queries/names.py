@@ -6,6 +6,8 @@ from clusters.core.errors import Problem
 from clusters.core.text import say
 from clusters.models import Cluster, Store
 
+_FIRST_TRY = 100
+
 
 def name_problems(name: str) -> tuple[Problem, ...]:
     """Why no cluster can be given this name now; nothing when it is free."""
@@ -29,15 +31,12 @@ def _store_problems(name: str) -> tuple[Problem, ...]:
 
 def free_name(stem: str) -> str:
     """The first of stem-1, stem-2, … that no cluster has."""
-    taken = set(
-        Cluster.objects.filter(name__startswith=f"{stem}-").values_list(
-            "name", flat=True
-        )
-    )
-    number = 1
-    while f"{stem}-{number}" in taken:
-        number += 1
-    return f"{stem}-{number}"
+    names = Cluster.objects.order_by().values_list("name", flat=True)
+    # Looking up a few names uses the index; a search by prefix reads every row.
+    taken = set(names.filter(name__in=[f"{stem}-{n + 1}" for n in range(_FIRST_TRY)]))
+    if len(taken) == _FIRST_TRY:
+        taken = set(names.filter(name__startswith=f"{stem}-"))
+    return next(name for n in count(1) if (name := f"{stem}-{n}") not in taken)
 
 
 def free_store_name() -> str:

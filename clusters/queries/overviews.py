@@ -36,7 +36,7 @@ from clusters.queries.cluster_rows import (
 from clusters.queries.next_acts import next_acts
 from clusters.queries.snapshots import is_old, newest_proven
 from clusters.queries.texts import stored
-from clusters.queries.verdicts import VerdictView, with_state
+from clusters.queries.verdicts import VerdictView, exception_ids, with_state
 
 # The worst first; chips and rows come in this order.
 STATES = (
@@ -51,6 +51,8 @@ STATES = (
 ILL = (ClusterState.NO_QUORUM, ClusterState.UNREACHABLE, ClusterState.DEGRADED)
 # Members answer, but etcd refuses every write, or data is in danger.
 _URGENT = (Code.CORRUPT, Code.DATA_REMOVED, Code.DATA_ANEW, Code.NO_SPACE)
+# Groups of `_count` that are not states.
+_ALL, _STORES = "all", "stores"
 SORTS = ("state", "name", "size", "version", "host", "database", "backup", "since")
 _FIELDS: Mapping[str, Expression | F] = {
     "name": F("name"),
@@ -108,7 +110,7 @@ def overview(
     limit: int = PAGE_SIZE,
 ) -> Overview:
     """Clusters in any order; a `-` before the key of a sort turns it round."""
-    named = Q(name__contains=search.lower())
+    named = Q(name__contains=search.lower()) if search else Q()
     everywhere = _count(named)
     counts = {key: found for key, (_, found) in everywhere.items() if found}
     matching = counts.get(state, 0) if state else sum(counts.values())
@@ -118,6 +120,8 @@ def overview(
     rows = rows.annotate(backed_up_at=newest_proven())
     if state:
         rows = rows.filter(state=state)
+    if sort == "state":
+        rows = rows.filter(pk__in=_most_severe(named, page * limit))
     first = (page - 1) * limit
     shown = _shown(rows.order_by(*_order(sort))[first : first + limit])
     late = (row.verdict for row in shown if row.verdict.is_out_of_date)
@@ -133,11 +137,35 @@ def overview(
 
 
 def _count(named: Q) -> dict[str, tuple[int, int]]:
-    """By state, the worst first: how many there are, and how many have the name."""
-    rows = with_state(Cluster.objects.filter(serves="")).order_by().values("state")
-    rows = rows.annotate(total=Count("pk"), found=Count("pk", filter=named))
-    numbers = {row["state"]: (row["total"], row["found"]) for row in rows}
+    """Return by state, worst first, the number of clusters and of those that match.
+
+    Only the exceptions are grouped by state; all other clusters are healthy.
+    """
+    totals = {
+        "total": Count("*"),
+        "found": Count("pk", filter=named) if named else Count("*"),
+    }
+    exceptions = with_state(Cluster.objects.filter(pk__in=exception_ids())).order_by()
+    shown = Case(When(serves="", then=F("state")), default=Value(_STORES))
+    groups = exceptions.values(group=shown).annotate(**totals)
+    everything = Cluster.objects.order_by().values(group=Value(_ALL))
+    rows = groups.union(everything.annotate(**totals), all=True)
+    numbers = {row["group"]: (row["total"], row["found"]) for row in rows}
+    total, found = numbers.pop(_ALL)
+    numbers.pop(ClusterState.HEALTHY, None)
+    numbers[ClusterState.HEALTHY] = (
+        total - sum(count for count, _ in numbers.values()),
+        found - sum(count for _, count in numbers.values()),
+    )
     return {state.value: numbers.get(state.value, (0, 0)) for state in STATES}
+
+
+def _most_severe(named: Q, count: int) -> QuerySet:
+    """Return a superset of the IDs of the first `count` clusters sorted by state."""
+    rows = with_state(Cluster.objects.filter(named, serves=""))
+    healthy = rows.filter(state=ClusterState.HEALTHY).order_by("name").values("pk")
+    first = Cluster.objects.filter(pk__in=healthy[:count]).order_by().values("pk")
+    return exception_ids().union(first, all=True)
 
 
 def _shown(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
@@ -190,6 +218,8 @@ def _since(cluster: Cluster, running: Operation | None, state: str) -> datetime 
 def _order(sort: str) -> list[OrderBy]:
     """What a column sorts by; the same by severity, now or last known, then by name."""
     value = _value(sort.removeprefix("-"))
+    if sort.removeprefix("-") == "name":  # unique, so the index alone gives the order
+        return [OrderBy(value, descending=sort.startswith("-"))]
     by = OrderBy(value, descending=sort.startswith("-"), nulls_last=True)
     return [by, _severity().asc(), _last_known().asc(), F("name").asc()]
 

@@ -10,18 +10,22 @@ from django.db.models import (
     CharField,
     Exists,
     F,
+    Func,
+    IntegerField,
     OuterRef,
     QuerySet,
+    Subquery,
     Value,
     When,
 )
 from django.db.models.functions import Now
+from django.db.models.lookups import GreaterThan
 
 from clusters.core.concern import Code
 from clusters.core.health import ClusterState
 from clusters.core.operations import OPERATIONS
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Operation
+from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import ACTIVE
 from clusters.queries.texts import stored, translate
 
@@ -92,6 +96,34 @@ def with_state(rows: QuerySet[Cluster]) -> QuerySet:
     unknown = Value(ClusterState.UNKNOWN.value)
     shown = Case(*busy, seen, default=unknown, output_field=CharField())
     return rows.annotate(is_fresh=FRESH, state=shown)
+
+
+def exception_ids() -> QuerySet:
+    """Return the IDs of discovery stores and of all clusters that may not be healthy.
+
+    Each part uses an index, so the cost does not grow with the healthy clusters.
+    """
+    clusters = Cluster.objects.order_by().values("pk")
+    observed = Observation.objects.filter(cluster__isnull=False).values("cluster")
+    active = Operation.objects.filter(state__in=ACTIVE).values("cluster_name")
+    # The comparison of the counts spares the scan when every cluster is observed.
+    unobserved = clusters.filter(
+        GreaterThan(_row_count(clusters), _row_count(observed)),
+        ~Exists(observed.filter(cluster=OuterRef("pk"))),
+    )
+    return clusters.filter(serves__gt="").union(
+        clusters.filter(name__in=active),
+        observed.filter(status__lt=ClusterState.HEALTHY),
+        observed.filter(status__gt=ClusterState.HEALTHY),
+        observed.filter(status=ClusterState.HEALTHY, seen_at__lte=Now() - STALE),
+        unobserved,
+        all=True,
+    )
+
+
+def _row_count(rows: QuerySet) -> Subquery:
+    count = Func(template="COUNT(*)", output_field=IntegerField())
+    return Subquery(rows.values(count=count))
 
 
 def verdict_of(cluster: Cluster, running: Operation | None) -> VerdictView:
