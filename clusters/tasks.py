@@ -39,17 +39,27 @@ def run_check(check_id: str) -> None:
 
 @shared_task(name="clusters.tasks.sweep")
 def sweep_once() -> None:
+    sweep.record_task()
     ring_waiting()
 
 
 @shared_task
 def watch_hosts() -> None:
+    """Check all hosts now; the health monitor does the periodic checks."""
+    sweep.record_task()
     sweep.look_at_hosts()
 
 
 @shared_task
 def watch_clusters() -> None:
-    sweep.look_at_clusters()
+    """Check all clusters and discovery stores.
+
+    A worker leaves out the clusters that a health monitor is taking care of.
+    """
+    if watch_clusters.request.called_directly or watch_clusters.request.is_eager:
+        sweep.look_at_clusters()
+    else:
+        sweep.check_unclaimed()
     watch_stores.look_at_all()
 
 
@@ -133,18 +143,20 @@ def watch_all() -> None:
 
 
 def is_overdue() -> bool:
-    """Whether nobody has looked at the hosts for long: the scheduler is silent."""
-    return sweep.is_overdue()
+    """Return whether host checks or periodic tasks have not run for long."""
+    return sweep.is_overdue() or sweep.are_tasks_stalled()
 
 
 def reconcile(
     is_asked_to_end: Callable[[], bool], *, background_copies: bool = False
 ) -> int:
-    """Do here and now what the bell and beat would have others do.
+    """Do the work of the workers and the scheduler here, without a broker.
 
-    Returns how many operations were gone on with. It needs no broker. With
-    `background_copies`, copies to places go on for as long as this process lives.
+    Returns the number of operations resumed. `background_copies` is for a caller that
+    repeats this: copies to backup destinations continue for as long as its process
+    lives, and clusters are only checked when they are due.
     """
+    sweep.record_task()
     sweep.look_at_hosts()
     with shutdown.asked_by(is_asked_to_end):
         advanced = sweep.take_over(run.advance)
@@ -154,7 +166,7 @@ def reconcile(
         token_writing.settle(token_id)
     for trial_id in logins.waiting_logins():
         logins.settle(trial_id)
-    sweep.look_at_clusters()
+    (sweep.check_unclaimed if background_copies else sweep.look_at_clusters)()
     watch_stores.look_at_all()
     _look_at_snapshots()
     for place_id in places.due():

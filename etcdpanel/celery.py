@@ -14,6 +14,8 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
 app = Celery("etcdpanel")
 app.config_from_object("django.conf:settings", namespace="CELERY")
 app.autodiscover_tasks()
+# By name, so that only workers import it.
+app.steps["worker"].add("etcdpanel.monitor:MonitorStep")
 
 
 @setup_logging.connect(weak=False)

@@ -63,10 +63,14 @@ CELERY_WORKER_SEND_TASK_EVENTS = CELERY_TASK_TRACK_STARTED = False  # unheard
 # Two queues, taken from in turn: many sweeps do not delay an operation.
 CELERY_TASK_QUEUES = [Queue("ops"), Queue("sweep")]
 CELERY_TASK_DEFAULT_QUEUE = "ops"
-# What is looked at again and again, and every how many seconds. A look that nobody
-# took within its period is dropped: the next one sees it all.
-PERIODIC = {"sweep": 5, "watch_hosts": 10, "watch_clusters": 5, "watch_snapshots": 10}
-CELERY_TASK_ROUTES = {f"clusters.tasks.{name}": {"queue": "sweep"} for name in PERIODIC}
+# Periodic tasks and their intervals in seconds. One that no worker takes within its
+# interval expires, because the next does the same. Health checks are not among them:
+# each worker runs those in a process of its own (etcdpanel/monitor.py).
+PERIODIC = {"sweep": 5, "watch_snapshots": 10}
+CELERY_TASK_ROUTES = {
+    f"clusters.tasks.{name}": {"queue": "sweep"}
+    for name in (*PERIODIC, "watch_hosts", "watch_clusters")
+}
 CELERY_BEAT_SCHEDULE = {
     name: {
         "task": f"clusters.tasks.{name}",

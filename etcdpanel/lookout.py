@@ -1,8 +1,8 @@
 """The lookout of a worker: it looks for work beside the bell and the scheduler.
 
-It rings for what waits, and for the looks at hosts and clusters when nobody has looked
-for long. While there is no broker to ring, and when nobody comes who heard it (all may
-be busy with long pulls), it keeps a process that does here and now what others would do
+It enqueues waiting work, and the checks of hosts and clusters when no periodic task has
+run for long. While there is no broker, or no pool process takes the messages (all may
+be busy with long pulls), it keeps a process that does the work itself
 (`manage.py reconcile --forever`).
 """
 

@@ -12,6 +12,8 @@ from clusters.models import Cluster, Observation
 
 # An observation takes about one second when members do not answer.
 TIMEOUT_SECONDS = 10.0
+# Then the health monitor is asked too, because the task may be waiting for a busy pool.
+REQUEST_SECONDS = 1.5
 _POLL_SECONDS = 0.02
 
 
@@ -33,8 +35,12 @@ def refresh_observation(name: str) -> bool:
         return False
     cluster_id, now = found
     deadline = time.monotonic() + TIMEOUT_SECONDS
+    request_at = time.monotonic() + REQUEST_SECONDS
     while Observation.began_at(cluster_id) < now.timestamp():
         if time.monotonic() >= deadline:
             return False
+        if time.monotonic() >= request_at:
+            Cluster.objects.filter(pk=cluster_id).update(next_check_at=None)
+            request_at = time.monotonic() + REQUEST_SECONDS
         threading.Event().wait(_POLL_SECONDS)
     return True

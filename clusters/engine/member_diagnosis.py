@@ -19,6 +19,7 @@ from clusters.core.observed import InstanceSeen, ObservedCluster, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.drivers.base import Driver
+from clusters.engine.health.threads import network_call
 from clusters.models import Member, Observation
 
 READ_AGAIN = timedelta(seconds=30)
@@ -64,7 +65,8 @@ def why_down(
     if known and _age(known) <= READ_AGAIN:
         return known
     try:
-        lines = driver.log_tail(seen.name, LINES_TO_READ)
+        with network_call():
+            lines = driver.log_tail(seen.name, LINES_TO_READ)
     except BackendError:
         return {}
     facts = _facts(status, seen, lines)

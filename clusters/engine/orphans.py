@@ -19,8 +19,9 @@ from clusters.core.observed import (
     OrphanKind,
     RunState,
 )
-from clusters.drivers.base import Driver, NetworkDriver
-from clusters.models import Cluster, Host, Installation, Observation, Operation
+from clusters.drivers.base import Driver
+from clusters.engine.health.listings import Listing
+from clusters.models import Cluster, Host, Observation, Operation
 from clusters.models.clock import database_now
 from clusters.models.operation import ACTIVE
 
@@ -41,13 +42,11 @@ class _Known:
         return name in self.clusters or name in self.busy
 
 
-def find_orphans(host: Host, driver: Driver) -> tuple[Orphan, ...]:
-    """The panel's own objects on a host that belong to no known cluster, and since
-    when."""
+def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
+    """Return the listed objects that belong to no known cluster, each with the time
+    when it was first found. Without a listing, return the stored ones."""
     before = _before(host)
-    try:
-        there = tuple(_all_of(driver, Installation.mark()))
-    except BackendError:
+    if listing is None:
         return tuple(before.values())
     known = _known()  # after the listing: what was made meanwhile is known by now
     now = _now(host).isoformat()
@@ -60,19 +59,18 @@ def find_orphans(host: Host, driver: Driver) -> tuple[Orphan, ...]:
             since=before[seen.id].since if seen.id in before else now,
             id=seen.id,
         )
-        for kind, seen in there
+        for kind, seen in _all_of(listing)
         if not known.has(_cluster(seen))
     )
 
 
-def _all_of(driver: Driver, mark: str) -> Iterator[tuple[OrphanKind, ObjectSeen]]:
-    for instance in driver.find_all(mark):
+def _all_of(listing: Listing) -> Iterator[tuple[OrphanKind, ObjectSeen]]:
+    for instance in listing.instances.values():
         yield OrphanKind.INSTANCE, instance
-    for volume in driver.find_volumes(mark):
+    for volume in listing.volumes.values():
         yield OrphanKind.VOLUME, volume
-    if isinstance(driver, NetworkDriver):
-        for network in driver.find_networks(mark):
-            yield OrphanKind.NETWORK, network
+    for network in listing.networks.values():
+        yield OrphanKind.NETWORK, network
 
 
 def remove_safe(

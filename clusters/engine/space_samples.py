@@ -1,37 +1,47 @@
 """Keep how the database of a cluster grows, in few rows."""
 
+import uuid
+from collections.abc import Mapping
 from datetime import UTC, datetime
 
-from django.db.models import Q
 from django.utils import timezone
 
 from clusters.core.space import DAY, RESOLUTIONS, Space
-from clusters.models import Cluster, SpaceSample
+from clusters.models import SpaceSample
 
 
-def keep(cluster: Cluster, space: Space, last_look: datetime | None) -> None:
-    """The first look in each five minutes writes; every other one costs nothing.
-
-    Two workers may both be the first: the row of one of them counts.
-    """
+def is_due(last_check: datetime | None) -> bool:
+    """Return whether this is the first check in the current five minutes."""
     now = timezone.now().timestamp()
-    if last_look and DAY.slot(last_look.timestamp()) == DAY.slot(now):
+    return not last_check or DAY.slot(last_check.timestamp()) != DAY.slot(now)
+
+
+def store(spaces: Mapping[uuid.UUID, Space]) -> None:
+    """Store a sample for each cluster ID, and delete these clusters' expired samples.
+
+    If two workers store the same sample, the first one counts.
+    """
+    if not spaces:
         return
+    now = timezone.now().timestamp()
     rows = (
         SpaceSample(
-            cluster=cluster,
+            cluster_id=cluster_id,
             every=resolution.every,
             at=_moment(resolution.slot(now)),
             size=space.size,
             in_use=space.in_use,
         )
+        for cluster_id, space in spaces.items()
         for resolution in RESOLUTIONS
     )
     SpaceSample.objects.bulk_create(rows, ignore_conflicts=True)
-    old = Q()
     for resolution in RESOLUTIONS:
-        old |= Q(every=resolution.every, at__lt=_moment(now - resolution.kept))
-    SpaceSample.objects.filter(old, cluster=cluster).delete()
+        SpaceSample.objects.filter(
+            cluster__in=spaces,
+            every=resolution.every,
+            at__lt=_moment(now - resolution.kept),
+        ).delete()
 
 
 def _moment(seconds: float) -> datetime:

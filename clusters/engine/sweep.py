@@ -7,21 +7,25 @@ faster.
 
 import logging
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from typing import NamedTuple
 
-from django.db.models import Q, QuerySet
+from django.db import connection
+from django.db.models import Q
 from django.db.models.functions import Now
 
 from clusters.core.act import MOST_REPAIRS
 from clusters.core.observed import ObservedCluster
-from clusters.core.operations import kinds
 from clusters.core.plan.discovery import dns_repair_steps
 from clusters.core.plan.planner import joining_members, missing_members
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.engine import automation, repairs, watch, wiring
 from clusters.engine.gone import apart
+from clusters.engine.health import claims
+from clusters.engine.health.threads import database_slot
 from clusters.engine.held_data import has_formed
 from clusters.engine.lease.takeover import free_all_left
 from clusters.models import (
@@ -29,26 +33,39 @@ from clusters.models import (
     Cluster,
     DiscoveryToken,
     Host,
+    Installation,
     Observation,
     Operation,
+    StateTransition,
 )
 from clusters.models.check import CheckState
 from clusters.models.discovery_token import TokenState
 from clusters.models.event import Line
-from clusters.models.operation import ACTIVE, Kind
+from clusters.models.operation import Kind
 
 log = logging.getLogger(__name__)
 
 Ring = Callable[[uuid.UUID], object]
 
 RING_AGAIN = timedelta(seconds=2)
-# Three times the interval at which the scheduler has hosts observed.
+# Three times the interval at which hosts are checked.
 OVERDUE = timedelta(seconds=30)
 # A repair that did not help is not repeated immediately.
 REPAIR_PAUSE = timedelta(seconds=30)
 # Less than the time between two looks at a cluster.
 ENGINE_PATIENCE = timedelta(seconds=4)
 REPAIR_WINDOW = timedelta(minutes=10)
+# For checks outside the health monitor, which normally claims a cluster in this time.
+GRACE_SECONDS = 1.5
+MAX_UNCLAIMED = 200
+CHECK_THREADS = 16
+
+
+class Checked(NamedTuple):
+    """The outcome of a full health check."""
+
+    seen: ObservedCluster
+    has_started_repair: bool
 
 
 def take_over(ring: Ring) -> int:
@@ -87,38 +104,76 @@ def is_overdue() -> bool:
     return Host.objects.exists() and not recent.exists()
 
 
+def record_task() -> None:
+    """Record that a periodic task has reached a worker's pool."""
+    Installation.objects.update(last_task_at=Now())
+
+
+def are_tasks_stalled() -> bool:
+    """Return whether no periodic task has run for long: the scheduler or the broker is
+    down, or every pool process is busy."""
+    return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
+
+
 def look_at_hosts() -> None:
     for host in Host.objects.all():
         with apart(host):
             watch.observe_host(host)
     wiring.releases().remove_unused()
+    StateTransition.delete_expired()
 
 
 def look_at_clusters() -> int:
-    """Observe every cluster, and bring back members whose data is intact, and its
-    name server."""
-    begun = 0
-    for cluster in _watched():
-        with apart(cluster):
-            begun += _look_at(cluster)
-    return begun
+    """Check every cluster now, and return the number of repairs that were started."""
+    return _check_all(list(claims.monitored_clusters().values_list("pk", flat=True)))
+
+
+def check_unclaimed() -> int:
+    """Check the due clusters that no health monitor has claimed in time, and return the
+    number of repairs that were started."""
+    interval = claims.interval_seconds(Cluster.objects.count())
+    claimed = claims.claim_due(MAX_UNCLAIMED, interval - GRACE_SECONDS, GRACE_SECONDS)
+    requested = {claim.cluster_id for claim in claimed if claim.is_requested}
+    return _check_all([claim.cluster_id for claim in claimed], requested)
 
 
 def observe_one(cluster_id: uuid.UUID) -> None:
     """Observe a cluster without starting a repair, which would race with a request."""
-    for cluster in _watched().filter(pk=cluster_id):
+    check_cluster(cluster_id, may_repair=False)
+
+
+def check_cluster(cluster_id: uuid.UUID, *, may_repair: bool) -> Checked | None:
+    """Run a full health check and start the repair that it calls for.
+
+    Returns None if the cluster is deleted, its checks are paused, or the check failed.
+    """
+    for cluster in claims.monitored_clusters().filter(pk=cluster_id):
         with apart(cluster):
-            watch.observe_cluster(cluster)
+            seen = watch.observe_cluster(cluster)
+            return Checked(seen, may_repair and _repair_if_needed(cluster, seen))
+    return None
 
 
-def _watched() -> QuerySet[Cluster]:
-    paused = kinds(lambda rules: rules.pauses_watch)
-    others = Operation.objects.filter(state__in=ACTIVE, kind__in=paused)
-    return Cluster.objects.exclude(name__in=others.values("cluster_name"))
+def _check_all(
+    cluster_ids: Sequence[uuid.UUID], requested: Collection[uuid.UUID] = ()
+) -> int:
+    def check(cluster_id: uuid.UUID) -> bool:
+        checked = check_cluster(cluster_id, may_repair=cluster_id not in requested)
+        return checked is not None and checked.has_started_repair
+
+    def check_in_thread(cluster_id: uuid.UUID) -> bool:
+        with database_slot():
+            return check(cluster_id)
+
+    # Other threads would not see the rows of an open transaction.
+    if len(cluster_ids) <= 1 or connection.in_atomic_block:
+        return sum(map(check, cluster_ids))
+    with ThreadPoolExecutor(CHECK_THREADS) as threads:
+        return sum(threads.map(check_in_thread, cluster_ids))
 
 
-def _look_at(cluster: Cluster) -> bool:
-    seen = watch.observe_cluster(cluster)
+def _repair_if_needed(cluster: Cluster, seen: ObservedCluster) -> bool:
+    """Start the repair or maintenance that is due; return whether one was started."""
     if cluster.hands_off or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()

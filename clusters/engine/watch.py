@@ -1,11 +1,11 @@
 """Observe hosts and clusters, and store the result."""
 
 import logging
-from collections.abc import Mapping, Sequence
+import zlib
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, NamedTuple
 
-from django.db import transaction
 from django.utils import timezone
 
 from clusters.core.alarms import advising_quota, corrupt_members
@@ -33,9 +33,13 @@ from clusters.core.space import space_of
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.core.verdict import MemberNow, shared_host_note, verdict
-from clusters.drivers.base import networks_of
-from clusters.engine import left_behind, orphans, outdated, space_samples, wiring
+from clusters.drivers.base import Driver, networks_of
+from clusters.engine import left_behind, orphans, outdated, wiring
 from clusters.engine.belonging import hear, known_id
+from clusters.engine.health import results
+from clusters.engine.health.listings import Listing, list_host
+from clusters.engine.health.results import CheckResult, CheckStart
+from clusters.engine.health.threads import network_call
 from clusters.engine.held_data import has_formed, with_data
 from clusters.engine.job import Tools
 from clusters.engine.member_diagnosis import of_data, why_down
@@ -44,8 +48,8 @@ from clusters.engine.odd_ones import odd_ones
 from clusters.engine.quota import proposed_quota
 from clusters.engine.silence import why_silent
 from clusters.engine.steps.health import PROBE_TIMEOUT, probe_members
-from clusters.models import Cluster, Host, Member, Observation, Operation
-from clusters.models.clock import database_now
+from clusters.etcd.connection import Connection
+from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
 from clusters.models.cluster_login import LoginLostError
 from clusters.models.operation import ACTIVE
 
@@ -56,15 +60,19 @@ _NOBODY: Mapping[str, MemberReport] = {}
 PEER_SECONDS = 0.5
 
 
-class CheckStart(NamedTuple):
-    """The start time of a health check, and what was stored at that time.
+class Check(NamedTuple):
+    """The cluster that a health check is about, and the drivers of its hosts.
 
-    `previous` is the start time of the stored check, `reached` its highest revision.
+    A check that `is_quick` follows one that found the same instances, a current
+    definition and no divergent members, and does not query these again.
     """
 
-    at: float
-    previous: float
-    reached: Reached
+    cluster: Cluster
+    spec: ClusterSpec
+    members: Sequence[Member]
+    drivers: Mapping[str, Driver]
+    start: CheckStart
+    is_quick: bool = False
 
 
 class EtcdProbes(NamedTuple):
@@ -79,14 +87,19 @@ class EtcdProbes(NamedTuple):
     proxies: Mapping[str, bool | None]
 
 
-def observe_host(host: Host) -> HostFacts:
-    """Whether a host can be used now."""
+def observe_host(
+    host: Host, lister: Callable[[Driver, str], Listing | None] = list_host
+) -> HostFacts:
+    """Check whether a host is usable, find its orphans, and store the result."""
     if host.engine_id and not host.members.exists():
         host.engine_id = ""  # nothing of ours is there: any engine will do
     driver = wiring.driver_for(host)
-    facts = replace(driver.facts(), repository=wiring.repository_of(host))
+    installation = Installation.mark()
+    with network_call():
+        facts = replace(driver.facts(), repository=wiring.repository_of(host))
+        listing = lister(driver, installation) if facts.usable else None
     if facts.usable:
-        left = orphans.remove_safe(orphans.find_orphans(host, driver), host, driver)
+        left = orphans.remove_safe(orphans.find_orphans(host, listing), host, driver)
         facts = replace(facts, orphans=left)
         _remember_engine(host, facts)
         left_behind.keep_out(host, driver)
@@ -108,22 +121,23 @@ def observe_cluster(
 
     The members are probed unless `heard` has a fresh report for each of them.
     """
-    start = start_check(cluster)
-    spec = cluster.to_spec()
+    start = CheckStart.read(cluster)
+    members = _members(cluster)
+    spec = cluster.to_spec(members)
     tools = wiring.tools_for(spec)
-    seen = inspect_hosts(cluster, spec, tools)
-    probes = probe_etcd(spec, tools, heard)
-    record(cluster, spec, tools, seen, probes, start=start)
+    with network_call():
+        seen = inspect_hosts(cluster, spec, tools)
+        probes = probe_etcd(spec, tools, heard)
+    if outdated.store_adopted_ids(cluster, spec, seen, probes.reports):
+        members = _members(cluster)
+        spec = cluster.to_spec(members)
+    check = Check(cluster, spec, members, tools.drivers, start)
+    results.store([evaluate(check, seen, probes)], wait=True)
     return seen
 
 
-def start_check(cluster: Cluster) -> CheckStart:
-    """Read the stored state before probing, so that no reported revision is older."""
-    return CheckStart(
-        at=database_now(Cluster.objects.filter(pk=cluster.pk)).timestamp(),
-        previous=Observation.began_at(cluster.pk),
-        reached=_reached(Observation.objects.filter(cluster=cluster).first()),
-    )
+def _members(cluster: Cluster) -> list[Member]:
+    return list(cluster.members.select_related("host").order_by("ordinal"))
 
 
 def inspect_hosts(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ObservedCluster:
@@ -140,57 +154,65 @@ def probe_etcd(
     etcd = tools.etcd(spec)
     all_heard = heard.keys() >= {member.name for member in spec.peers}
     reports = heard if all_heard else probe_members(spec, tools)
-    timed_out = [m.name for m in spec.peers if reports[m.name].error == NO_ANSWER]
     return EtcdProbes(
         reports=reports,
-        silent_peers=frozenset(
-            name for name in timed_out if not etcd.await_peer_answer(name, PEER_SECONDS)
-        ),
+        silent_peers=silent_peers(etcd, {m.name: reports[m.name] for m in spec.peers}),
         proxies={m.name: etcd.probe_proxy(m.name, PROBE_TIMEOUT) for m in spec.proxies},
     )
 
 
-def record(
-    cluster: Cluster,
-    spec: ClusterSpec,
-    tools: Tools,
-    seen: ObservedCluster,
-    probes: EtcdProbes,
-    *,
-    start: CheckStart,
-) -> None:
-    """Store the status of each member and of the cluster, unless a newer one is stored.
+def silent_peers(
+    etcd: Connection, reports: Mapping[str, MemberReport]
+) -> frozenset[str]:
+    """Return the members that timed out and do not respond on the peer port either."""
+    timed_out = [name for name, report in reports.items() if report.error == NO_ANSWER]
+    return frozenset(
+        name for name in timed_out if not etcd.await_peer_answer(name, PEER_SECONDS)
+    )
 
-    The only call to a host reads the log of a member that is down.
+
+def evaluate(check: Check, seen: ObservedCluster, probes: EtcdProbes) -> CheckResult:
+    """Return the status of each member and of the cluster.
+
+    Hosts are only called for a member that is down or a definition that looks outdated.
     """
-    if outdated.store_adopted_ids(cluster, spec, seen, probes.reports):
-        spec = cluster.to_spec()
+    cluster, spec = check.cluster, check.spec
     ours = hear(cluster, spec, seen, probes.reports)
-    if Observation.began_at(cluster.pk) > max(start.at, start.previous):
-        return
-    members = []
-    for row in cluster.members.all():
+    members, observations = [], []
+    for row in check.members:
         member = spec.member(row.name)
+        driver = check.drivers[member.host]
         if member.role == Role.PROXY:
-            _observe_proxy(row, spec, seen, tools, is_proxy=probes.proxies[row.name])
+            is_proxy = probes.proxies[row.name]
+            observations.append(_proxy(row, spec, seen, driver, is_proxy=is_proxy))
             continue
         if member.waits_to_join and not member.counts:
             continue  # there is nothing of it yet, or nothing any more
         report = ours.reports[row.name]
         status = _status(spec, member, seen, report)
         facts = _member_facts(spec, member, seen, ours.reports)
-        instance, driver = _instance(spec, member, seen), tools.drivers[member.host]
+        instance = _instance(spec, member, seen)
         is_peer_silent = row.name in probes.silent_peers
         silence = why_silent(member, report, instance, is_peer_silent=is_peer_silent)
         facts |= silence or why_down(row, status, instance, driver)
         facts |= of_data(spec, member, seen, hands_off=cluster.hands_off)
         if member.is_stopped and not report.reachable:
             facts |= _by_whom(row)
-        Observation.keep(status.value, facts, member=row)
+        observations.append(Observation(member=row, status=status.value, facts=facts))
         if member.counts:
             now = _now(row.name, status, report, facts)
             members.append(replace(now, is_stopped=member.is_stopped))
-    _judge(cluster, spec, seen, ours, members, start)
+    return _judge(check, seen, ours, members, tuple(observations))
+
+
+def instance_signature(seen: ObservedCluster) -> int:
+    """Return a checksum that changes when a member is restarted or reconfigured."""
+    details = sorted(
+        (instance.id, instance.started_at, instance.restart_policy)
+        for host in seen.hosts.values()
+        for instance in host.instances.values()
+    )
+    return zlib.crc32(repr(details).encode())
 
 
 def _by_whom(row: Member) -> dict[str, Any]:
@@ -205,22 +227,22 @@ def _by_whom(row: Member) -> dict[str, Any]:
     return {"why": why.as_json(), "advice": None, "cause": "stopped", "evidence": []}
 
 
-def _observe_proxy(
+def _proxy(
     row: Member,
     spec: ClusterSpec,
     seen: ObservedCluster,
-    tools: Tools,
+    driver: Driver,
     *,
     is_proxy: bool | None,
-) -> None:
+) -> Observation:
     """A proxy is no part of the quorum, so it says nothing of the cluster's state."""
     member = spec.member(row.name)
-    driver = tools.drivers[member.host]
     silent = MemberReport(endpoint=spec.endpoint(member), reachable=False)
     status = MemberStatus.PROXY if is_proxy else _status(spec, member, seen, silent)
     facts = _member_facts(spec, member, seen, {member.name: silent})
     facts |= why_down(row, status, _instance(spec, member, seen), driver)
-    Observation.keep(status.value, facts | {"role": Role.PROXY.value}, member=row)
+    facts["role"] = Role.PROXY.value
+    return Observation(member=row, status=status.value, facts=facts)
 
 
 def _rejoin(spec: ClusterSpec, tools: Tools, seen: ObservedCluster) -> None:
@@ -324,24 +346,26 @@ def _now(
 
 
 def _judge(
-    cluster: Cluster,
-    spec: ClusterSpec,
+    check: Check,
     seen: ObservedCluster,
     ours: Heard,
     members: Sequence[MemberNow],
-    start: CheckStart,
-) -> None:
-    """Keep what all of it means for the cluster."""
-    began, before = start.at, start.reached
+    observations: tuple[Observation, ...],
+) -> CheckResult:
+    """Derive the cluster's status from those of its members."""
+    cluster, spec = check.cluster, check.spec
+    before = Reached.of(check.start.previous)
     known = known_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
     reached = before.after(_revision(ours), timezone.now().isoformat())
-    odd = odd_ones(cluster)
+    odd = () if check.is_quick else odd_ones(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost
     login = login_concerns(ours.reports, has_login=has_login, is_lost=is_lost)
     found = (*concerns(spec, ours, known, emptied, reached, odd), *login)
-    stale = outdated.observe(cluster, spec, seen, ours.reports)
+    stale = (
+        None if check.is_quick else outdated.observe(cluster, spec, seen, ours.reports)
+    )
     found = (CONCERN, *found) if stale else found
     space = space_of(spec, ours.reports)
     quota = proposed_quota(cluster, space, _revision(ours))
@@ -351,7 +375,7 @@ def _judge(
     judged = verdict(members, found, restarts=restarts)
     if judged.state == ClusterState.HEALTHY:
         judged = replace(judged, why=shared_host_note(spec))
-    found_drift = drift(spec, seen, ours, known, _next_version(cluster))
+    found_drift = drift(spec, seen, ours, known, _next_version(cluster, spec, ours))
     facts = judged.as_json() | {
         "brief": brief(judged, members, found, restarts=restarts).as_json(),
         "serving": sum(member.serves for member in members),
@@ -367,18 +391,22 @@ def _judge(
         "authentication": max(
             (r.wants_login for r in ours.reports.values() if r.serves), default=None
         ),
-        "began_at": began,
+        "instances": instance_signature(seen),
         "by_hand": _by_hand(list_drift(spec, ours, known)),
         "outdated": stale.as_json() if stale else None,
     }
     if stale and stale.unrecorded:  # nobody changed it by hand
         facts |= {"drift": [], "by_hand": _by_hand(ListDrift())}
-    with transaction.atomic():
-        row = Observation.objects.select_for_update().filter(cluster=cluster).first()
-        facts |= reached.beside(_reached(row), before).as_facts()
-        Observation.keep(judged.state.value, facts, cluster=cluster)
-    if space:
-        space_samples.keep(cluster, space, row.seen_at if row else None)
+    return CheckResult(
+        cluster=cluster,
+        start=check.start,
+        observation=Observation(
+            cluster=cluster, status=judged.state.value, facts=facts
+        ),
+        members=observations,
+        reached=reached,
+        space=space,
+    )
 
 
 def _is_login_lost(cluster: Cluster) -> bool:
@@ -389,9 +417,11 @@ def _is_login_lost(cluster: Cluster) -> bool:
     return False
 
 
-def _next_version(cluster: Cluster) -> str:
-    """The release to which an operation leads the members just now, or has led them
-    since this look at them began."""
+def _next_version(cluster: Cluster, spec: ClusterSpec, ours: Heard) -> str:
+    """Return the version that an upgrade is installing, or has installed since this
+    check began. It is only read if a member runs another one than `spec` has."""
+    if all(report.version in {"", spec.version} for report in ours.reports.values()):
+        return ""
     running = Operation.objects.filter(cluster=cluster, state__in=ACTIVE).first()
     if running and "version_then" in running.request:
         return str(running.request["version_then"])
@@ -406,10 +436,6 @@ def _by_hand(found: ListDrift) -> dict[str, Any]:
         for m in found.strangers
     ]
     return {"strangers": strangers, "missing": list(found.missing)}
-
-
-def _reached(row: Observation | None) -> Reached:
-    return Reached.of(row.facts if row else {})
 
 
 def _revision(ours: Heard) -> int:

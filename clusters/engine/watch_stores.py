@@ -12,6 +12,7 @@ from clusters.core.meeting import StoreProtocol, StoreSeen
 from clusters.core.ticketing import path_of
 from clusters.engine import tickets, wiring
 from clusters.engine.gone import apart
+from clusters.engine.health.threads import network_call
 from clusters.models import DiscoveryToken, Observation, Store
 from clusters.models.discovery_token import TokenState
 
@@ -31,7 +32,9 @@ def look_at(store_id: int) -> None:
         Observation.keep("unusable", why, store=store)
         return
     try:
-        seen = wiring.registry_of(store).probe()
+        registry = wiring.registry_of(store)
+        with network_call():
+            seen = registry.probe()
     except BackendError as error:
         Observation.keep("unusable", _why_not(error), store=store)
         return
@@ -86,7 +89,8 @@ def _look_at_tokens(store: Store) -> None:
     for token in rows.order_by("-created_at")[:_MOST_TOKENS]:
         key = path_of(token.address) if is_v2 else token.address
         try:
-            seen = registry.look(key)
+            with network_call():
+                seen = registry.look(key)
         except BackendError:
             return
         if seen is not None and seen.registrations:

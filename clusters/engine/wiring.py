@@ -46,6 +46,7 @@ from clusters.engine.meeting import Meeting
 from clusters.engine.member_access import member_access
 from clusters.engine.shelf import Shelf
 from clusters.engine.store_urls import panel_address, stranger_address
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Host, Installation, Store
@@ -116,7 +117,10 @@ def tools_for(spec: ClusterSpec) -> Tools:
 
 
 def connection_for(
-    spec: ClusterSpec, hosts: Mapping[str, Host], credentials: Credentials
+    spec: ClusterSpec,
+    hosts: Mapping[str, Host],
+    credentials: Credentials,
+    channels: ChannelPool | None = None,
 ) -> Connection:
     """Return the etcd connection of a managed cluster, without a database query."""
 
@@ -129,7 +133,7 @@ def connection_for(
 
     if spec.host_kind == HostKind.MEMORY:
         return FakeConnection(access, socket_of)
-    return EtcdConnection(access)
+    return EtcdConnection(access, channels)
 
 
 def _login_to(cluster_name: str) -> Login | None:

@@ -51,24 +51,34 @@ def probe(
     address = _address(endpoint)
     if address is None:
         return _silent(endpoint, "this is not HOST:PORT")
-    from clusters.etcd.compat import grpc
     from clusters.etcd.entrance import open_member
 
-    ends = time.monotonic() + timeout
     client = open_member(*address, timeout, login, trust)
+    try:
+        return probe_client(client, endpoint, timeout, trust)
+    finally:
+        client.close()
+
+
+def probe_client(
+    client: Any, endpoint: str, timeout: float, trust: Trust | None
+) -> MemberReport:
+    """Probe the member at a valid HOST:PORT through its client, and leave that open."""
+    from clusters.etcd.compat import grpc
+
+    ends = time.monotonic() + timeout
     try:
         return _ask(client, endpoint, ends, trust)
     except grpc.RpcError as error:
         if _is_shut_out(client, words := str(error.details())):
             return _from_outside(endpoint, words, ends, trust)
-        why = reason(error)
+        host, _, port = endpoint.rpartition(":")
+        address, why = (host, int(port)), reason(error)
         if why == NO_ANSWER and not takes_connections(*address):
             why = "unavailable"
         # A failed TLS handshake does not show that another program has the port.
         other = "" if trust else instead(error, address, seconds_left(ends))
         return _silent(endpoint, why, other)
-    finally:
-        client.close()
 
 
 def _ask(client: Any, endpoint: str, ends: float, trust: Trust | None) -> MemberReport:

@@ -6,10 +6,12 @@ same protocol, so they take their place before etcd3 is imported for the first t
 
 Importing this module costs some 20 MB and 0.3 s: import it where a call is made.
 No channel may be opened before a fork; a client is made for each task, and closed.
+Only the health monitor, which never forks, keeps channels open (`channels`).
 """
 
 import os
 import sys
+from types import SimpleNamespace
 from typing import Any
 
 # gRPC writes to stderr of its own accord; whatever matters comes back as an error.
@@ -72,3 +74,42 @@ def open_client(
         cert_cert=trust.cert or None,
         cert_key=trust.key or None,
     )
+
+
+def open_channel(address: str, trust: Trust | None) -> Any:
+    """Return a channel to HOST:PORT with the options of `open_client`."""
+    if trust is None:
+        return grpc.insecure_channel(address, _CHANNEL)
+    texts = (trust.roots, trust.key, trust.cert)
+    credentials = grpc.ssl_channel_credentials(*(t.encode() or None for t in texts))
+    name = [("grpc.ssl_target_name_override", trust.name)] if trust.name else []
+    return grpc.secure_channel(address, credentials, [*_CHANNEL, *name])
+
+
+def is_connected(channel: Any) -> bool:
+    """Return whether the channel's connection is open, without reconnecting.
+
+    The public way, `subscribe`, would run a thread for each channel.
+    """
+    state = channel._channel.check_connectivity_state(False)  # noqa: FBT003, SLF001
+    return bool(state == grpc.ChannelConnectivity.READY.value[0])
+
+
+class ProbeClient:
+    """The three calls of a probe. The generated stubs register some forty on each
+    channel, which thousands of open channels cannot afford."""
+
+    def __init__(self, channel: Any, entrance: Any = None) -> None:
+        self.channel = channel
+        self.entrance = entrance
+        self.maintenancestub = self._stub("Maintenance", "Status")
+        self.kvstub = self._stub("KV", "Range")
+        self.clusterstub = self._stub("Cluster", "MemberList")
+
+    def _stub(self, service: str, method: str) -> SimpleNamespace:
+        call = self.channel.unary_unary(
+            f"/etcdserverpb.{service}/{method}",
+            request_serializer=getattr(etcdrpc, f"{method}Request").SerializeToString,
+            response_deserializer=getattr(etcdrpc, f"{method}Response").FromString,
+        )
+        return SimpleNamespace(**{method: call})

@@ -10,6 +10,7 @@ from clusters.core.login import Login
 from clusters.core.observed import MemberReport
 from clusters.etcd import peers
 from clusters.etcd.certificates import system_roots
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.client import probe
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
 from clusters.etcd.membership import EtcdMembership, Membership
@@ -68,12 +69,21 @@ class Connection(ABC):
 
 
 class EtcdConnection(Connection):
-    """A connection to real members, over gRPC and HTTP."""
+    """A connection to real members, over gRPC and HTTP.
+
+    With `channels`, probes reuse open channels; otherwise each call dials.
+    """
+
+    def __init__(
+        self, access: Callable[[str], MemberAccess], channels: ChannelPool | None = None
+    ) -> None:
+        super().__init__(access)
+        self._probe = probe if channels is None else channels.probe
 
     def probe(self, member: str, timeout: float) -> MemberReport:
         access = self.access(member)
         address, login, trust = _client_arguments(access)
-        report = probe(address, timeout, login, trust)
+        report = self._probe(address, timeout, login, trust)
         if report.wants_login and not report.cluster_id:
             return _with_member_list(report, access)
         return report

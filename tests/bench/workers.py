@@ -90,7 +90,7 @@ class Stage:
     def settle(self) -> None:
         """Wait for the worker's children: a killed one is replaced."""
         worker = self.panel.pids()["worker"]
-        until(lambda: len(_children(worker)) >= CHILDREN)
+        until(lambda: len(_children(worker)) > CHILDREN)  # and the health monitor
 
     def start_again(self) -> None:
         """Its worker died a moment ago: the panel would put off the next start."""

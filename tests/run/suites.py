@@ -11,12 +11,13 @@ ROOT = Path(__file__).resolve().parents[2]
 DESK = ("tests/models", "tests/actions", "tests/queries")
 DOORS = ("tests/api", "tests/web", "tests/admin", "tests/management")
 # Where sessions and locks decide. The rest of the engine does not notice its database.
-SESSIONS = tuple(
+_LEASES = tuple(
     f"tests/engine/test_{name}.py"
     for name in (
         *("cancel", "crashes", "failpoints", "leases", "old_data", "state_machine"),
     )
 )
+SESSIONS = (*_LEASES, "tests/engine/health/test_concurrency.py")
 
 # Both work on both databases. Each run has one of them on PostgreSQL, if that is there,
 # and the other on SQLite; a whole run has all on both.
@@ -41,7 +42,8 @@ LOSSES = tuple(
     )
 )
 LIVES = tuple(file for file in _of("tests/scenarios") if file not in LOSSES)
-ENGINE = tuple(file for file in _of("tests/engine") if file not in ELSEWHERE)
+_ENGINE = (*_of("tests/engine"), *_of("tests/engine/health"))
+ENGINE = tuple(file for file in _ENGINE if file not in ELSEWHERE)
 SHAPE = _of("tests")
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 import psutil
 
 from etcdpanel.home import ROOT, Home, write_private
+from etcdpanel.monitor import PROCESS_NAME
 from tests.offline import OFFLINE
 from tests.ports import free_port
 
@@ -129,4 +130,11 @@ class Panel:
 def alive(pid: int) -> bool:
     with contextlib.suppress(psutil.NoSuchProcess):
         return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+    return False
+
+
+def is_monitor(process: psutil.Process) -> bool:
+    """Return whether a worker's child runs health checks rather than tasks."""
+    with contextlib.suppress(psutil.NoSuchProcess):
+        return process.name() == PROCESS_NAME
     return False

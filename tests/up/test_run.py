@@ -93,7 +93,7 @@ def test_while_web_is_started_again_a_browser_waits_and_is_not_refused(panel):
 
 def test_a_killed_worker_is_replaced_with_all_of_its_pool(panel):
     killed = panel.pids()["worker"]
-    until(lambda: len(psutil.Process(killed).children()) >= 2)
+    until(lambda: len(psutil.Process(killed).children()) >= 3)  # with the monitor
     pool = psutil.Process(killed).children()
 
     os.kill(killed, signal.SIGKILL)

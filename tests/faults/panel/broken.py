@@ -28,7 +28,7 @@ from tests.scenarios.panels import (
     ports,
     remove_members,
 )
-from tests.up.panels import Panel, alive, until
+from tests.up.panels import Panel, alive, is_monitor, until
 
 LINE = "3.7"
 # What a panel that is four times too busy may need.
@@ -135,7 +135,15 @@ class Breakable(Driven):
 
     def pool(self, worker: int = 0) -> list[psutil.Process]:
         """The children that take operations, of the panel's worker or another."""
-        return [c for c in self.children(worker) if not is_substitute(c)]
+        return [
+            c
+            for c in self.children(worker)
+            if not is_substitute(c) and not is_monitor(c)
+        ]
+
+    def monitors(self) -> list[int]:
+        """Return the PIDs of the worker's health monitors; normally there is one."""
+        return [child.pid for child in self.children() if is_monitor(child)]
 
     def substitutes(self) -> list[int]:
         """Who goes on with what no worker takes; it stays for a minute."""

@@ -1,0 +1,1 @@
+"""Health checks of clusters, hosts and discovery stores."""

@@ -1,0 +1,63 @@
+"""Claim the clusters that are due for a health check, so that workers share them.
+
+A claim moves `Cluster.next_check_at` one interval ahead. There is no lease to release:
+a worker that dies costs each of its clusters one check. If a check outlasts the
+interval, another worker may start a second one; `results.store` keeps the newer.
+"""
+
+import uuid
+from datetime import timedelta
+from typing import NamedTuple
+
+from django.db import transaction
+from django.db.models import F, Q, QuerySet
+from django.db.models.functions import Now
+
+from clusters.core.operations import kinds
+from clusters.models import Cluster, Operation
+from clusters.models.operation import ACTIVE
+
+MIN_INTERVAL_SECONDS = 5.0
+MAX_INTERVAL_SECONDS = 10.0
+# Between the two, the interval grows with the number of clusters to hold this rate.
+CHECKS_PER_SECOND = 100
+
+_PAUSING = kinds(lambda rules: rules.pauses_watch)
+
+
+class Claim(NamedTuple):
+    """A claimed cluster. `is_requested`: it is new, or a request waits for a check."""
+
+    cluster_id: uuid.UUID
+    is_requested: bool
+
+
+def interval_seconds(cluster_count: int) -> float:
+    """Return the time between two checks of a cluster."""
+    needed = cluster_count / CHECKS_PER_SECOND
+    return min(max(needed, MIN_INTERVAL_SECONDS), MAX_INTERVAL_SECONDS)
+
+
+def monitored_clusters() -> QuerySet[Cluster]:
+    """Return all clusters except those whose operation pauses health checks."""
+    pausing = Operation.objects.filter(state__in=ACTIVE, kind__in=_PAUSING)
+    return Cluster.objects.exclude(name__in=pausing.values("cluster_name"))
+
+
+def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:
+    """Claim up to `limit` clusters, requested ones first, then the longest overdue."""
+    is_due = Q(next_check_at=None) | Q(
+        next_check_at__lte=Now() - timedelta(seconds=overdue_by)
+    )
+    # On SQLite a transaction takes the write lock, which an idle poll must not do.
+    if not Cluster.objects.filter(is_due).exists():
+        return []
+    due = monitored_clusters().filter(is_due)
+    due = due.order_by(F("next_check_at").asc(nulls_first=True))
+    with transaction.atomic():
+        locked = due.select_for_update(skip_locked=True, no_key=True)
+        rows = list(locked.values_list("pk", "next_check_at")[:limit])
+        Cluster.objects.filter(pk__in=[pk for pk, _ in rows]).update(
+            next_check_at=Now() + timedelta(seconds=interval)
+        )
+    return [Claim(pk, is_requested=due_at is None) for pk, due_at in rows]

@@ -1,0 +1,71 @@
+"""List the panel's objects on a host once, for all checks of a round."""
+
+import threading
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from clusters.core.errors import BackendError
+from clusters.core.observed import InstanceSeen, ObjectSeen
+from clusters.drivers.base import Driver, NetworkDriver
+
+_MAX_AHEAD_SECONDS = 15.0
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Listing:
+    """The instances, volumes and networks of this installation on one host, by ID."""
+
+    instances: Mapping[str, InstanceSeen]
+    volumes: Mapping[str, ObjectSeen]
+    networks: Mapping[str, ObjectSeen]
+
+
+def list_host(driver: Driver, installation: str) -> Listing | None:
+    """Return the host's listing, or None if the host does not provide it."""
+    try:
+        instances = driver.find_all(installation)
+        volumes = driver.find_volumes(installation)
+        networks: tuple[ObjectSeen, ...] = ()
+        if isinstance(driver, NetworkDriver):
+            networks = driver.find_networks(installation)
+    except BackendError:
+        return None
+    return Listing(
+        instances={seen.id: seen for seen in instances},
+        volumes={seen.id: seen for seen in volumes},
+        networks={seen.id: seen for seen in networks},
+    )
+
+
+class TimedListing(NamedTuple):
+    """A listing, or None for a failure, and a time not later than its start."""
+
+    listing: Listing | None
+    began_at: float
+
+
+class ListingCache:
+    """The latest listing of each host. Times are by the database's clock.
+
+    Failures are cached too, so that only one thread waits for a host that hangs.
+    """
+
+    def __init__(self) -> None:
+        self._locks: dict[str, threading.Lock] = {}
+        self._latest: dict[str, TimedListing] = {}
+
+    def get(
+        self, host: str, driver: Driver, installation: str, *, now: float, oldest: float
+    ) -> TimedListing:
+        """Return a listing that began at `oldest` or later; list the host if needed."""
+        with self._locks.setdefault(host, threading.Lock()):
+            found = self._latest.get(host)
+            # One from the far future is from before the clock was set back.
+            if (
+                found is None
+                or not oldest <= found.began_at <= now + _MAX_AHEAD_SECONDS
+            ):
+                found = TimedListing(list_host(driver, installation), now)
+                self._latest[host] = found
+            return found

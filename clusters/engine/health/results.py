@@ -1,0 +1,161 @@
+"""Store the results of cluster health checks, many in one transaction."""
+
+import uuid
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Self
+
+from django.db import transaction
+from django.db.models.functions import Now
+
+from clusters.core.reached import Reached
+from clusters.core.space import Space
+from clusters.engine import space_samples
+from clusters.models import Cluster, Observation, StateTransition
+
+# In Unix time by the database's clock: when the oldest input of a check was read, and
+# when it began to probe. They differ if it used an earlier listing of the hosts.
+_TIMES = ("began_at", "probed_at")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CheckStart:
+    """The database's state when a check began, read before any member is probed.
+
+    `previous` holds the facts of the cluster's stored observation.
+    """
+
+    began_at: float
+    probed_at: float
+    generation: int
+    previous: Mapping[str, Any]
+
+    @classmethod
+    def read(cls, cluster: Cluster) -> Self:
+        rows = Cluster.objects.filter(pk=cluster.pk)
+        return cls.at(
+            *rows.values_list(Now(), "generation", "observation__facts").get()
+        )
+
+    @classmethod
+    def at(
+        cls, now: datetime, generation: int, facts: Mapping[str, Any] | None
+    ) -> Self:
+        return cls(
+            began_at=now.timestamp(),
+            probed_at=now.timestamp(),
+            generation=generation,
+            previous=facts or {},
+        )
+
+    def as_facts(self) -> dict[str, float]:
+        return {name: getattr(self, name) for name in _TIMES}
+
+    def is_superseded_by(self, stored: Mapping[str, Any]) -> bool:
+        """Return whether a check that began later has been stored meanwhile.
+
+        The previous time counts too, in case the database's clock was set back.
+        """
+        return any(
+            stored.get(name, 0) > max(started, self.previous.get(name, 0))
+            for name, started in self.as_facts().items()
+        )
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CheckResult:
+    """The unsaved observations of one cluster and its members."""
+
+    cluster: Cluster
+    start: CheckStart
+    observation: Observation
+    members: tuple[Observation, ...]
+    reached: Reached
+    space: Space | None
+
+
+def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:
+    """Store results of different clusters, and return the IDs of those stored.
+
+    A result is dropped if a newer one exists, or if its cluster was changed or deleted
+    during the check. Without `wait` it is also dropped while another transaction has
+    locked the cluster, so that one cluster cannot delay a batch.
+    """
+    by_id = {result.cluster.pk: result for result in results}
+    with transaction.atomic():
+        # Operations lock the cluster before they delete its observations.
+        clusters = Cluster.objects.filter(pk__in=by_id).order_by("pk")
+        clusters = clusters.select_for_update(skip_locked=not wait, no_key=True)
+        rows = list(clusters.values_list("pk", "generation", Now()))
+        current = [
+            by_id[pk] for pk, number, _ in rows if number == by_id[pk].start.generation
+        ]
+        if not current:
+            return set()
+        batch = _Batch(current, now=rows[0][2])
+        stored = {result.cluster.pk for result in current if batch.add(result)}
+        batch.write()
+    return stored
+
+
+class _Batch:
+    """The writes for some locked clusters, collected to take few statements."""
+
+    def __init__(self, results: Sequence[CheckResult], now: datetime) -> None:
+        self._now = now
+        cluster_ids = [result.cluster.pk for result in results]
+        member_ids = [new.member_id for result in results for new in result.members]
+        rows = Observation.objects.filter(cluster__in=cluster_ids)
+        # Accepting a cluster's data locks its observation first and the cluster second,
+        # so waiting for that lock could deadlock.
+        locked = rows.select_for_update(skip_locked=True)
+        self._clusters = {row.cluster_id: row for row in locked}
+        self._busy: set[uuid.UUID] = set()
+        if missing := set(cluster_ids) - set(self._clusters):
+            existing = rows.filter(cluster__in=missing)
+            self._busy.update(existing.values_list("cluster", flat=True))
+        members = Observation.objects.filter(member__in=member_ids)
+        self._members = {row.member_id: row for row in members}
+        self._changed: list[Observation] = []
+        self._unchanged: list[int] = []
+        self._transitions: list[StateTransition] = []
+        self._samples: dict[uuid.UUID, Space] = {}
+
+    def add(self, result: CheckResult) -> bool:
+        """Queue the writes of one result, and return False if it is dropped."""
+        cluster_id, start = result.cluster.pk, result.start
+        old = self._clusters.get(cluster_id)
+        stored = old.facts if old else {}
+        if cluster_id in self._busy or start.is_superseded_by(stored):
+            return False
+        for member in result.members:
+            self._replace(self._members.get(member.member_id), member)
+        reached = result.reached.beside(Reached.of(stored), Reached.of(start.previous))
+        result.observation.facts |= start.as_facts() | reached.as_facts()
+        self._replace(old, result.observation)
+        if result.space and space_samples.is_due(old.seen_at if old else None):
+            self._samples[cluster_id] = result.space
+        return True
+
+    def write(self) -> None:
+        Observation.objects.filter(pk__in=self._unchanged).update(seen_at=self._now)
+        for subject in ("cluster", "member"):
+            Observation.objects.bulk_create(
+                [row for row in self._changed if getattr(row, f"{subject}_id")],
+                update_conflicts=True,
+                unique_fields=[subject],
+                update_fields=["status", "facts", "since", "seen_at"],
+            )
+        StateTransition.objects.bulk_create(self._transitions)
+        space_samples.store(self._samples)
+
+    def _replace(self, old: Observation | None, new: Observation) -> None:
+        if old and (old.status, old.facts) == (new.status, new.facts):
+            self._unchanged.append(old.pk)
+            return
+        new.seen_at = self._now
+        new.since = old.since if old and new.continues(old) else self._now
+        self._changed.append(new)
+        if transition := new.transition_from(old):
+            self._transitions.append(transition)

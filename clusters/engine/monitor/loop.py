@@ -1,0 +1,206 @@
+"""Claim due clusters, check them concurrently, and store the results in batches."""
+
+import math
+import threading
+import time
+import uuid
+from collections import deque
+from collections.abc import Callable, Hashable
+from datetime import datetime, timedelta
+from functools import partial
+from typing import TypeVar
+
+from django.db import DataError, IntegrityError
+from django.db.models import Model, Q, QuerySet
+from django.db.models.functions import Now
+
+from clusters.drivers.base import Driver
+from clusters.engine import sweep, watch, watch_stores, wiring
+from clusters.engine.gone import apart
+from clusters.engine.health import claims, results
+from clusters.engine.health.listings import Listing, ListingCache
+from clusters.engine.health.results import CheckResult
+from clusters.engine.health.threads import KeyedThreadPool, database_slot, logged_errors
+from clusters.engine.monitor import quick
+from clusters.engine.monitor.quick import Baseline, DueCluster
+from clusters.etcd.channels import ChannelPool
+from clusters.models import Cluster, Host, StateTransition, Store
+
+TICK_SECONDS = 0.5
+# Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
+HOST_SECONDS = 8.5
+STORE_SECONDS = 4.0
+# For the clusters of each set of hosts. A check of a hung cluster takes 3 s.
+FAST_THREADS = 8
+SLOW_THREADS = 48
+
+_POLL_SECONDS = 1.0
+_COUNT_SECONDS = 5.0
+_CLEAN_UP_SECONDS = 60.0
+# Claims are limited to spread the checks over the interval and over the workers.
+_MIN_BATCH = 10
+_CATCH_UP = 1.25
+
+_Row = TypeVar("_Row", bound=Model)
+
+
+class Monitor:
+    """The health checks of one worker. Any number of monitors can share a database.
+
+    The thread that calls `tick` never waits for a host or a member. Checks run in pools
+    keyed by host, and the quick checks of healthy clusters have pools of their own, so
+    neither a hung host nor hung clusters delay them.
+    """
+
+    def __init__(self, max_channels: int) -> None:
+        self.channels = ChannelPool(max_channels)
+        self._listings = ListingCache()
+        self._fast = KeyedThreadPool(FAST_THREADS)
+        self._slow = KeyedThreadPool(SLOW_THREADS)
+        self._baselines: dict[uuid.UUID, Baseline] = {}
+        self._running: set[Hashable] = set()
+        self._results: deque[CheckResult] = deque()
+        self._last_run: dict[Hashable, float] = {}
+        self._cluster_count = 0
+
+    def run_forever(self) -> None:
+        pause = threading.Event()
+        while True:
+            ends = time.monotonic() + TICK_SECONDS
+            with logged_errors():
+                self.tick()
+            pause.wait(ends - time.monotonic())
+
+    def tick(self) -> None:
+        """Start the checks that are due, and store the quick ones that end in time."""
+        ends = time.monotonic() + TICK_SECONDS
+        if self._is_time("count", _COUNT_SECONDS):
+            self._cluster_count = Cluster.objects.count()
+        if self._is_time("poll", _POLL_SECONDS - TICK_SECONDS / 2):
+            self._start_due(Host.objects.all(), HOST_SECONDS, self._check_host)
+            self._start_due(Store.objects.all(), STORE_SECONDS, self._check_store)
+        self._start_due_clusters()
+        self._fast.wait(max(ends - time.monotonic(), 0))
+        self._store_results()
+        if self._is_time("clean up", _CLEAN_UP_SECONDS):
+            self._clean_up()
+
+    def finish(self, timeout: float) -> bool:
+        """Wait for the running checks and store them; return False on a timeout."""
+        is_done = self._fast.wait(timeout) and self._slow.wait(timeout)
+        self._store_results()
+        return is_done
+
+    @property
+    def _interval(self) -> float:
+        return claims.interval_seconds(self._cluster_count)
+
+    def _is_time(self, key: Hashable, seconds: float) -> bool:
+        now = time.monotonic()
+        if now - self._last_run.get(key, -math.inf) < seconds:
+            return False
+        self._last_run[key] = now
+        return True
+
+    def _start_due_clusters(self) -> None:
+        share = self._cluster_count * TICK_SECONDS / self._interval
+        limit = _MIN_BATCH + int(_CATCH_UP * share)
+        claimed = dict(claims.claim_due(limit, self._interval - TICK_SECONDS / 2))
+        if not (waiting := claimed.keys() - self._running):
+            return
+        for due in quick.load(waiting):
+            cluster_id = due.cluster.pk
+            self._running.add(cluster_id)
+            baseline = self._baselines.get(cluster_id)
+            if baseline and not claimed[cluster_id] and due.continues(baseline):
+                job = partial(self._check_quickly, due, baseline)
+                if due.is_healthy:
+                    self._fast.submit(due.spec.hosts, job)
+                else:
+                    self._slow.submit(due.spec.hosts, database_slot()(job))
+            else:
+                self._start_full(due, is_requested=claimed[cluster_id])
+
+    def _check_quickly(self, due: DueCluster, baseline: Baseline) -> None:
+        result = None
+        try:
+            result = quick.run(
+                due, baseline, self._listings, self.channels, self._interval
+            )
+        finally:
+            if result is None:
+                self._start_full(due, is_requested=False)
+            else:
+                self._results.append(result)
+
+    def _start_full(self, due: DueCluster, *, is_requested: bool) -> None:
+        cluster_id = due.cluster.pk
+
+        def check() -> None:
+            # A repair would race with the request that waits for this check.
+            checked = sweep.check_cluster(cluster_id, may_repair=not is_requested)
+            if checked and (
+                baseline := Baseline.of(due, checked.seen, self._cluster_count)
+            ):
+                self._baselines[cluster_id] = baseline
+
+        self._baselines.pop(cluster_id, None)
+        self._slow.submit(due.spec.hosts, partial(self._run, cluster_id, check))
+
+    def _run(self, subject: Hashable, check: Callable[[], None]) -> None:
+        try:
+            with database_slot():
+                check()
+        finally:
+            self._running.discard(subject)
+
+    def _store_results(self) -> None:
+        batch = [self._results.popleft() for _ in range(len(self._results))]
+        self._running.difference_update(result.cluster.pk for result in batch)
+        if not batch:
+            return
+        try:
+            results.store(batch, wait=False)
+        except (IntegrityError, DataError):  # one bad result must not cost the others
+            for result in batch:
+                with apart(result.cluster):
+                    results.store([result], wait=False)
+
+    def _start_due(
+        self,
+        rows: QuerySet[_Row],
+        seconds: float,
+        check: Callable[[_Row, datetime], None],
+    ) -> None:
+        """Check the hosts or stores that no worker has observed for `seconds`."""
+        is_old = Q(observation__seen_at__lte=Now() - timedelta(seconds=seconds))
+        for row in rows.filter(is_old | Q(observation=None)).annotate(now=Now()):
+            subject = (type(row), row.pk)
+            # A check that fails stores nothing, and must not be repeated at once.
+            if subject not in self._running and self._is_time(subject, seconds / 2):
+                self._running.add(subject)
+                job = partial(check, row, vars(row)["now"])
+                self._slow.submit(subject, partial(self._run, subject, job))
+
+    def _check_host(self, host: Host, now: datetime) -> None:
+        def list_host(driver: Driver, installation: str) -> Listing | None:
+            at = now.timestamp()
+            found = self._listings.get(
+                host.name, driver, installation, now=at, oldest=at
+            )
+            return found.listing
+
+        with apart(host):
+            watch.observe_host(host, list_host)
+
+    def _check_store(self, store: Store, _now: datetime) -> None:
+        with apart(store):
+            watch_stores.look_at(store.pk)
+
+    def _clean_up(self) -> None:
+        for cluster_id, baseline in self._baselines.copy().items():
+            if baseline.is_expired:
+                self._baselines.pop(cluster_id, None)
+        self.channels.close_idle()
+        StateTransition.delete_expired()
+        self._slow.submit("releases", wiring.releases().remove_unused)

@@ -1,0 +1,231 @@
+"""The quick check, which confirms that a cluster whose members all run is unchanged.
+
+It probes every member as a full check does, but compares the hosts' listings with the
+last full check instead of inspecting each instance, and uses open channels if the
+cluster is healthy. At any difference it gives up and a full check follows, so repairs
+never rest on cached data.
+"""
+
+import time
+import uuid
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import takewhile
+from typing import Self
+
+from django.db.models.functions import Now
+
+from clusters.core.etcd.access import Credentials
+from clusters.core.health import ClusterState
+from clusters.core.observed import (
+    NO_ANSWER,
+    InstanceSeen,
+    ObservedCluster,
+    ObservedHost,
+    RunState,
+)
+from clusters.core.spec import ClusterSpec
+from clusters.drivers.base import Driver
+from clusters.engine import watch, wiring
+from clusters.engine.health.listings import Listing, ListingCache
+from clusters.engine.health.results import CheckResult, CheckStart
+from clusters.engine.health.threads import network_call
+from clusters.engine.steps.health import PROBE_TIMEOUT
+from clusters.etcd.channels import ChannelPool
+from clusters.models import Cluster, Host, Member
+from clusters.models.cluster_login import LoginLostError
+
+# Listings omit some details, such as a container's restart policy, so a full check is
+# repeated: after one second for each cluster of the panel, within these bounds.
+MIN_BASELINE_SECONDS = 30
+MAX_BASELINE_SECONDS = 600
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Baseline:
+    """The hosts' state at the last full check of a cluster whose members all ran."""
+
+    spec: ClusterSpec
+    seen: ObservedCluster
+    signature: int
+    expires_at: float
+
+    @classmethod
+    def of(cls, due: "DueCluster", seen: ObservedCluster, count: int) -> Self | None:
+        """Return None if the cluster needs full checks. `count`: all clusters."""
+        spec, hosts = due.spec, seen.hosts.values()
+        states = [instance.state for host in hosts for instance in _instances(host)]
+        if (
+            states != [RunState.RUNNING] * (len(spec.members) + spec.has_own_dns)
+            or sum(len(host.volumes) for host in hosts) != len(spec.members)
+            or spec.voters != spec.members
+        ):
+            return None
+        seconds = min(max(count, MIN_BASELINE_SECONDS), MAX_BASELINE_SECONDS)
+        # The cluster's ID sets its place in the period, to spread the full checks.
+        now, offset = time.monotonic(), due.cluster.pk.int % seconds
+        return cls(
+            spec=spec,
+            seen=seen,
+            signature=watch.instance_signature(seen),
+            expires_at=now + seconds - (now + offset) % seconds,
+        )
+
+    @property
+    def is_expired(self) -> bool:
+        return time.monotonic() >= self.expires_at
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DueCluster:
+    """The rows of a claimed cluster, and the status that is stored for it."""
+
+    cluster: Cluster
+    spec: ClusterSpec
+    members: list[Member]
+    hosts: Mapping[str, Host]
+    status: str | None
+    start: CheckStart
+
+    @property
+    def is_healthy(self) -> bool:
+        return self.status == ClusterState.HEALTHY
+
+    def continues(self, baseline: Baseline) -> bool:
+        """Return whether a quick check applies. Another worker may have stored a newer
+        state of the instances than the baseline has."""
+        stored = self.start.previous
+        return (
+            not baseline.is_expired
+            and stored.get("instances") == baseline.signature
+            and not any(stored.get(name) for name in ("drift", "odd", "outdated"))
+            and self.spec == baseline.spec
+        )
+
+
+def load(cluster_ids: Collection[uuid.UUID]) -> Iterator[DueCluster]:
+    """Read the clusters with their members, hosts and observations in four queries."""
+    clusters = Cluster.objects.filter(pk__in=cluster_ids).order_by()
+    # First, so that a change during these queries invalidates the result.
+    columns = ("pk", Now(), "generation", "observation__status", "observation__facts")
+    stored = {row[0]: row[1:] for row in clusters.values_list(*columns)}
+    rows = list(Member.objects.filter(cluster__in=cluster_ids))
+    hosts = Host.objects.in_bulk({member.host_id for member in rows})
+    members: dict[uuid.UUID, list[Member]] = {}
+    for member in rows:
+        member.host = hosts[member.host_id]
+        members.setdefault(member.cluster_id, []).append(member)
+    for cluster in clusters:
+        now, generation, status, facts = stored[cluster.pk]
+        own = members.get(cluster.pk, [])
+        yield DueCluster(
+            cluster=cluster,
+            spec=cluster.to_spec(own),
+            members=own,
+            hosts={member.host.name: member.host for member in own},
+            status=status,
+            start=CheckStart.at(now, generation, facts),
+        )
+
+
+def run(
+    due: DueCluster,
+    baseline: Baseline,
+    listings: ListingCache,
+    channels: ChannelPool,
+    max_age: float,
+) -> CheckResult | None:
+    """Return the result, or None if a full check is needed.
+
+    A cluster that stays healthy needs no database query.
+    """
+    drivers = {name: wiring.driver_for(host) for name, host in due.hosts.items()}
+    with network_call():
+        start = _confirm_hosts(due, baseline.seen, drivers, listings, max_age)
+        probes = _probe(due, channels) if start else None
+    if start is None or probes is None:
+        return None
+    check = watch.Check(
+        due.cluster, due.spec, due.members, drivers, start, is_quick=True
+    )
+    result = watch.evaluate(check, baseline.seen, probes)
+    facts = result.observation.facts
+    needs_diagnosis = (
+        facts["serving"] != start.previous.get("serving")
+        or facts["found_id"]
+        or any(member.code not in {"", "frozen"} for member in result.members)
+    )
+    return None if needs_diagnosis else result
+
+
+def _confirm_hosts(
+    due: DueCluster,
+    seen: ObservedCluster,
+    drivers: Mapping[str, Driver],
+    listings: ListingCache,
+    max_age: float,
+) -> CheckStart | None:
+    """Return the start dated back to the oldest listing, or None if a host differs."""
+    start, now = due.start, due.start.probed_at
+    oldest = min(max(now - max_age, start.previous.get("began_at", 0)), now)
+    for name, driver in drivers.items():
+        listing, began_at = listings.get(
+            name, driver, seen.installation, now=now, oldest=oldest
+        )
+        host = seen.hosts[name]
+        if listing is None or not _is_unchanged(due.spec, host, listing, driver):
+            return None
+        start = replace(start, began_at=min(start.began_at, began_at))
+    return start
+
+
+def _instances(host: ObservedHost) -> list[InstanceSeen]:
+    return [*host.instances.values(), *([host.dns] if host.dns else [])]
+
+
+def _is_unchanged(
+    spec: ClusterSpec, host: ObservedHost, listing: Listing, driver: Driver
+) -> bool:
+    if not all(_is_listed(instance, listing) for instance in _instances(host)):
+        return False
+    if host.network and spec.owns_network and host.network.id not in listing.networks:
+        return False
+    if spec.capabilities.readable_volumes:  # a listing does not say if they hold data
+        return all(driver.find_volume(v.name) == v for v in host.volumes.values())
+    return all(volume.id in listing.volumes for volume in host.volumes.values())
+
+
+def _is_listed(instance: InstanceSeen, listing: Listing) -> bool:
+    listed = listing.instances.get(instance.id)
+    if listed is None or listed.started_at:  # Docker lists no start time or policy
+        return listed == instance
+    return (listed.name, listed.state, set(listed.networks)) == (
+        instance.name,
+        instance.state,
+        set(instance.networks),
+    )
+
+
+def _probe(due: DueCluster, channels: ChannelPool) -> watch.EtcdProbes | None:
+    try:
+        credentials = Credentials(login=due.cluster.login)
+    except LoginLostError:
+        return None
+    pool = channels if due.is_healthy else None
+    etcd = wiring.connection_for(due.spec, due.hosts, credentials, pool)
+    names = [member.name for member in due.members]
+    if due.is_healthy:
+        # Stops at the first failure: a cluster that begins to hang costs one timeout.
+        answers = (etcd.probe(name, PROBE_TIMEOUT) for name in names)
+        serving = takewhile(lambda report: report.serves, answers)
+        reports = dict(zip(names, serving, strict=False))
+    else:
+        reports = etcd.probe_all(names, PROBE_TIMEOUT)
+    # A member that refuses connections may have been restarted since the baseline.
+    if len(reports) < len(names) or not all(
+        (report.reachable or report.error == NO_ANSWER)
+        and len(report.members) <= len(names)
+        for report in reports.values()
+    ):
+        return None
+    return watch.EtcdProbes(reports, watch.silent_peers(etcd, reports), {})

@@ -1,0 +1,86 @@
+"""A bounded pool of open gRPC channels, for probes that repeat.
+
+Opening a channel costs several times more CPU than a probe. Channels do not survive a
+fork, so only a process that never forks may keep a pool.
+"""
+
+import threading
+import time
+from typing import Any, NamedTuple
+
+from clusters.core.etcd.access import Trust
+from clusters.core.login import Login
+from clusters.core.observed import MemberReport
+from clusters.etcd.client import probe_client
+
+CONNECTION_LOST = "connection lost"
+IDLE_SECONDS = 120.0
+
+_Key = tuple[str, Trust | None]
+
+
+class _Entry(NamedTuple):
+    client: Any
+    used_at: float
+
+
+class ChannelPool:
+    """Keeps the channels of up to `limit` members that served their last probe.
+
+    A full pool admits no more: members are probed in a cycle, so evicting the least
+    recently used channel would close each one just before it is needed.
+    """
+
+    def __init__(self, limit: int) -> None:
+        self._limit = limit
+        self._lock = threading.Lock()
+        self._open: dict[_Key, _Entry] = {}
+
+    def __len__(self) -> int:
+        return len(self._open)
+
+    def probe(
+        self, address: str, timeout: float, login: Login | None, trust: Trust | None
+    ) -> MemberReport:
+        """Probe the member at HOST:PORT; never raise.
+
+        If its connection was closed since the last probe, as by a restart, the member
+        is reported unreachable once, with the error `CONNECTION_LOST`.
+        """
+        from clusters.etcd.compat import ProbeClient, grpc, is_connected, open_channel
+        from clusters.etcd.entrance import Entrance
+
+        with self._lock:
+            entry = self._open.pop((address, trust), None)
+        client = entry.client if entry else ProbeClient(open_channel(address, trust))
+        if entry and not is_connected(client.channel):
+            report = MemberReport(
+                endpoint=address, reachable=False, error=CONNECTION_LOST
+            )
+        elif login is None:
+            report = probe_client(client, address, timeout, trust)
+        else:  # the interceptor records whether this probe needed the credentials
+            entrance = Entrance(client.channel, address, login)
+            channel = grpc.intercept_channel(client.channel, entrance)
+            report = probe_client(
+                ProbeClient(channel, entrance), address, timeout, trust
+            )
+        if not (report.serves and self._admit((address, trust), client)):
+            client.channel.close()
+        return report
+
+    def close_idle(self, seconds: float = IDLE_SECONDS) -> None:
+        """Close the channels that were not used lately, such as of deleted clusters."""
+        oldest = time.monotonic() - seconds
+        with self._lock:
+            keys = [key for key, entry in self._open.items() if entry.used_at <= oldest]
+            idle = [self._open.pop(key) for key in keys]
+        for entry in idle:
+            entry.client.channel.close()
+
+    def _admit(self, key: _Key, client: Any) -> bool:
+        with self._lock:
+            if key in self._open or len(self._open) >= self._limit:
+                return False
+            self._open[key] = _Entry(client, time.monotonic())
+            return True

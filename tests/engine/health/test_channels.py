@@ -1,0 +1,67 @@
+"""Probes of real members over channels that stay open."""
+
+import psutil
+import pytest
+
+from clusters.core.login import Login
+from clusters.etcd.channels import CONNECTION_LOST, ChannelPool
+from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
+from tests.etcd.test_client import PATIENCE, turn_login_on
+from tests.up.panels import until
+
+
+@pytest.fixture
+def pool():
+    pool = ChannelPool(limit=2)
+    yield pool
+    pool.close_idle(0)
+
+
+@pytest.fixture
+def build(site_with):  # noqa: F811 (the fixture)
+    def make(size):
+        site = site_with("3.7", size)
+        site.build()
+        return site, [site.spec.endpoint(member) for member in site.spec.members]
+
+    return make
+
+
+def connections(endpoints):
+    """Return this process's ends of its connections to the endpoints."""
+    ports = {int(endpoint.rpartition(":")[2]) for endpoint in endpoints}
+    own = psutil.Process().net_connections()
+    return {one.laddr for one in own if one.raddr and one.raddr.port in ports}
+
+
+def test_channels_are_reused_up_to_the_limit(build, pool):
+    _, endpoints = build(3)
+    seen = []
+    for _ in range(2):
+        assert all(pool.probe(e, PATIENCE, None, None).serves for e in endpoints)
+        until(lambda: len(connections(endpoints)) == 2)
+        seen.append(connections(endpoints))
+    assert seen[0] == seen[1]
+    pool.close_idle(0)
+    until(lambda: not connections(endpoints))
+
+
+def test_a_restart_between_two_probes_is_reported_once(build, pool):
+    site, (endpoint,) = build(1)
+    (member,) = site.spec.members
+    assert pool.probe(endpoint, PATIENCE, None, None).serves
+    site.driver.stop_instance(site.id_of(member))
+    assert "stopping grpc server due to error" not in site.last_lines(member)
+    site.start(member)
+    site.await_service(member)
+    assert pool.probe(endpoint, PATIENCE, None, None).error == CONNECTION_LOST
+    assert pool.probe(endpoint, PATIENCE, None, None).serves
+
+
+def test_an_open_channel_follows_authentication_being_enabled(build, pool):
+    site, (endpoint,) = build(1)
+    root = Login(user="root", password="x")
+    assert not pool.probe(endpoint, PATIENCE, root, None).wants_login
+    turn_login_on(site.spec.members[0])
+    report = pool.probe(endpoint, PATIENCE, root, None)
+    assert (report.serves, report.is_let_in, len(pool)) == (True, True, 1)

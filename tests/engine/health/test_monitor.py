@@ -1,0 +1,209 @@
+"""The monitor confirms healthy clusters cheaply, and isolates those that hang."""
+
+import threading
+from datetime import timedelta
+
+import pytest
+from django.db import connection
+from django.db.models.functions import Now
+
+from clusters import queries, tasks
+from clusters.actions import fresh_check
+from clusters.core.observed import NO_ANSWER, MemberReport
+from clusters.drivers.memory import MemoryDriver
+from clusters.engine import sweep, watch
+from clusters.engine.health import claims, threads
+from clusters.engine.monitor import quick
+from clusters.etcd.fake_connection import FakeConnection
+from clusters.models import Cluster, Installation, Observation, Operation
+from tests.builders import cluster_row, host_row
+from tests.engine.health.conftest import make_due
+from tests.up.panels import PATIENCE, until
+
+
+@pytest.fixture(autouse=True)
+def _baselines_last(monkeypatch):
+    monkeypatch.setattr(quick, "MIN_BASELINE_SECONDS", 10**9)
+    monkeypatch.setattr(quick, "MAX_BASELINE_SECONDS", 10**9)
+
+
+def calls_of(monkeypatch, owner, name):
+    calls, original = [], getattr(owner, name)
+
+    def record(*arguments):
+        calls.append(arguments)
+        return original(*arguments)
+
+    monkeypatch.setattr(owner, name, record)
+    return calls
+
+
+def stored(name="a"):
+    return Observation.objects.get(cluster__name=name)
+
+
+def stable_facts():
+    changing = {"began_at", "probed_at", "reached", "log_read_at"}
+    rows = Observation.objects.filter(host=None).order_by("pk")
+    return [{k: v for k, v in row.facts.items() if k not in changing} for row in rows]
+
+
+def test_a_quick_check_stores_the_same_as_a_full_one(cluster, run_round, monkeypatch):
+    run_round()
+    before, facts = stored(), stable_facts()
+    full = calls_of(monkeypatch, watch, "observe_cluster")
+    run_round()
+    assert full == []
+    assert stable_facts() == facts
+    assert stored().since == before.since
+    assert not Observation.objects.filter(host=None, seen_at__lte=before.seen_at)
+
+
+def test_a_host_is_listed_once_for_all_its_clusters(
+    create, finish, run_round, monkeypatch
+):
+    for name in "abc":
+        finish(create(name, size=1))
+    run_round()
+    Observation.objects.exclude(host=None).update(seen_at=Now() + timedelta(hours=1))
+    listed = calls_of(monkeypatch, MemoryDriver, "find_all")
+    inspected = calls_of(monkeypatch, MemoryDriver, "find_instance")
+    run_round()
+    assert (len(listed), len(inspected)) == (1, 0)
+
+
+def test_a_member_that_stopped_is_repaired_in_the_same_round(cluster, world, run_round):
+    run_round()
+    world.remove("a-etcd2")
+    run_round()
+    assert stored().status == "degraded"
+    assert Operation.objects.filter(kind="repair").count() == 1
+    assert cluster.transitions.filter(member_name="").last().status == "degraded"
+
+
+def test_only_changes_of_a_hung_cluster_take_a_full_check(
+    cluster, run_round, monkeypatch
+):
+    def hang(_etcd, member, _timeout):
+        return MemberReport(endpoint=member, reachable=False, error=NO_ANSWER)
+
+    run_round()
+    full = calls_of(monkeypatch, watch, "observe_cluster")
+    with monkeypatch.context() as hung:
+        hung.setattr(FakeConnection, "probe", hang)
+        run_round()
+        facts = stable_facts()
+        run_round()
+        assert (stored().status, len(full)) == ("unreachable", 1)
+        assert stable_facts() == facts
+    run_round()
+    assert (stored().status, len(full)) == ("healthy", 2)
+
+
+@pytest.mark.guarantee
+def test_a_quick_check_notices_a_revision_that_went_back(
+    cluster, run_round, monkeypatch
+):
+    run_round()
+    row = stored()
+    row.facts["reached"]["revision"] += 100
+    row.save()
+    full = calls_of(monkeypatch, watch, "observe_cluster")
+    run_round()
+    assert full == []
+    assert queries.cluster_page("a").went_back
+
+
+@pytest.mark.parametrize("reason", ["expired", "restarted"])
+def test_an_outdated_baseline_is_not_used(cluster, run_round, monkeypatch, reason):
+    if reason == "expired":
+        monkeypatch.setattr(quick.Baseline, "is_expired", True)
+    run_round()
+    if reason == "restarted":  # as another worker has found
+        row = stored()
+        row.facts["instances"] += 1
+        row.save()
+    full = calls_of(monkeypatch, watch, "observe_cluster")
+    run_round()
+    assert len(full) == 1
+
+
+def test_hung_checks_delay_no_other_cluster_or_host(cluster, monitor, monkeypatch):
+    other = host_row("other", "memory")
+    hung = 2 * threads.MAX_CONNECTIONS
+    for number in range(hung):
+        cluster_row(f"hung{number}", host=other, first_port=30_000 + 20 * number)
+    inspect, release, waiting = watch.inspect_hosts, threading.Event(), []
+
+    def hang(row, *rest):
+        if row.name != "a":
+            waiting.append(row.name)
+            release.wait(PATIENCE)
+        return inspect(row, *rest)
+
+    def is_checked_after(moment):
+        make_due()
+        monitor.tick()
+        return stored().seen_at > moment
+
+    monkeypatch.setattr(watch, "inspect_hosts", hang)
+    try:
+        until(lambda: monitor.tick() or len(waiting) == hung)
+        for _ in range(3):
+            moment = stored().seen_at
+            until(lambda moment=moment: is_checked_after(moment))
+        assert len(waiting) == hung, "a running check is not started again"
+    finally:
+        release.set()
+
+
+@pytest.mark.guarantee
+def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
+    cluster, world, monitor, monkeypatch
+):
+    monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
+    monkeypatch.setattr(fresh_check, "ring_cluster", lambda _: True)
+    monkeypatch.setattr(fresh_check, "REQUEST_SECONDS", 0.1)
+    monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", PATIENCE)
+    monkeypatch.setattr(claims, "MIN_INTERVAL_SECONDS", 3600)
+    monkeypatch.setattr(claims, "MAX_INTERVAL_SECONDS", 3600)
+    Cluster.objects.update(next_check_at=Now() + timedelta(hours=1))
+    world.remove("a-etcd2")
+    answers = []
+
+    def request():
+        answers.append(fresh_check.refresh_observation("a"))
+        connection.close()
+
+    requester = threading.Thread(target=request)
+    requester.start()
+    until(lambda: monitor.tick() or answers)
+    requester.join()
+    assert monitor.finish(PATIENCE)
+    assert (answers, stored().status) == ([True], "degraded")
+    assert not Operation.objects.filter(kind="repair").exists()
+
+
+def test_a_host_is_checked_when_its_observation_is_old(host, run_round):
+    rows = Observation.objects.filter(host=host)
+    rows.update(seen_at=Now() - timedelta(minutes=1))
+    assert sweep.is_overdue()
+    run_round()
+    assert not sweep.is_overdue()
+
+
+def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatch):
+    full = calls_of(monkeypatch, watch, "observe_cluster")
+    claims.claim_due(1, 3600)
+    sweep.check_unclaimed()
+    assert full == []
+    make_due()
+    sweep.check_unclaimed()
+    assert len(full) == 1
+
+
+def test_a_pool_that_takes_no_tasks_is_noticed_although_hosts_are_checked(host):
+    Installation.objects.update(last_task_at=Now() - timedelta(seconds=40))
+    assert tasks.is_overdue()
+    tasks.sweep_once()
+    assert not tasks.is_overdue()

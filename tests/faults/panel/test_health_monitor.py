@@ -1,0 +1,52 @@
+"""Health checks continue whatever happens to the worker's pool or to the monitor."""
+
+import os
+import signal
+
+import psutil
+
+from tests.faults.panel.broken import SOON
+from tests.faults.panel.harm import frozen_in_peace
+from tests.scenarios.panels import unique
+from tests.up.panels import alive, is_monitor, until
+
+CHECKED = """
+    SELECT seen_at FROM clusters_observation JOIN clusters_cluster
+    ON cluster_id = clusters_cluster.id WHERE name = %s
+"""
+
+
+def await_checks(panel, name):
+    """Wait for two more checks, so that one has certainly begun after this call."""
+    seen = set()
+    until(lambda: seen.add(str(panel.rows.ask(CHECKED, name))) or len(seen) > 2, SOON)
+
+
+def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
+    panel, name = either, unique("m")
+    panel.succeeded(panel.begin(name))
+    (killed,) = panel.monitors()
+    os.kill(killed, signal.SIGKILL)
+    until(lambda: set(panel.monitors()) - {killed}, SOON)
+    until(panel.worker_is_whole, SOON)
+    others = [child.pid for child in panel.children() if not is_monitor(child)]
+    with frozen_in_peace(panel, panel.panel.pids()["worker"], *others):
+        await_checks(panel, name)
+    panel.remove(name)
+
+
+def test_a_plain_celery_worker_has_a_monitor_that_ends_with_it(production):
+    panel, name = production, unique("c")
+    panel.succeeded(panel.begin(name))
+    worker = panel.start_another("-m", "celery", "-A", "etcdpanel", "worker", "-c", "1")
+    children = psutil.Process(worker.pid).children
+    (monitor,) = until(lambda: list(filter(is_monitor, children())), SOON)
+    own = [panel.panel.pids()["worker"], *(child.pid for child in panel.children())]
+    with frozen_in_peace(panel, *own):
+        pool = until(lambda: [child.pid for child in panel.pool(worker.pid)], SOON)
+        with frozen_in_peace(panel, *pool):
+            await_checks(panel, name)
+    worker.kill()
+    until(lambda: not alive(monitor.pid), SOON)
+    panel.end_others()
+    panel.remove(name)
