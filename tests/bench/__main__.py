@@ -14,8 +14,10 @@ from tests.bench import machine
 from tests.bench.figures import (
     backups,
     docker,
+    health,
     idle,
     meeting,
+    pages,
     preflight,
     processes,
     recovery,
@@ -44,6 +46,8 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "upgrade": rolling.upgrade,
     "backups": backups.measure,
     "majority": backups.measure_recovery,
+    "health": health.measure,
+    "pages": pages.measure,
     "idle": idle.measure,
 }
 PAIRS = 11

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from etcdpanel.home import ROOT
@@ -25,10 +25,13 @@ def scratch(kind: str) -> Iterator[Path]:
 
 
 @contextlib.contextmanager
-def running(**environment: str) -> Iterator[tuple[Panel, Door]]:
+def running(
+    prepare: Callable[[Panel], None] = lambda _: None, **environment: str
+) -> Iterator[tuple[Panel, Door]]:
     with scratch("home") as folder:
         panel = Panel(folder / "var", free_port(), **environment)
         try:
+            prepare(panel)
             panel.start()
             yield panel, Door(panel.port, _token(panel))
         finally:

@@ -1,0 +1,246 @@
+"""Health checks of 1,000 simulated clusters by a real panel on one core.
+
+The panel, its database (SQLite) and its workers are real; members and engines are
+those of `simulator`. A tenth of the clusters hang in the second half of the run. The
+creates are of real etcd processes. CLUSTERS sets another size. Linux only.
+"""
+
+import os
+import sqlite3
+import statistics
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from itertools import pairwise
+
+import psutil
+
+from clusters.etcd.compat import etcdrpc, grpc
+from etcdpanel.up.console import complain
+from tests import parts
+from tests.bench import pairs
+from tests.bench.fleet import Fleet
+from tests.bench.outcome import Outcome, of_ratios
+from tests.bench.panel import running, scratch
+from tests.bench.rest import Door
+from tests.bench.simulator import Simulator, simulated
+from tests.ports import free_ports
+from tests.up.panels import Panel, is_monitor, until
+
+CLUSTERS, HOSTS = 1000, 10
+TARGET_CPU, TARGET_AGE, TARGET_GROWTH = 3.0, 15.0, 1.2
+WINDOW_SECONDS, WINDOWS = 20.0, 3
+REFERENCE_CHECKS = 1000
+
+# Julian days to Unix time
+_SEEN = """
+    SELECT name, status, (julianday(seen_at) - 2440587.5) * 86400
+    FROM clusters_cluster JOIN clusters_observation ON cluster_id = clusters_cluster.id
+    WHERE name LIKE 'fleet-%'
+"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Phase:
+    """The measurements with a fixed number of hung clusters, in seconds."""
+
+    cpu: list[pairs.Pair]
+    intervals: list[float]
+    oldest: float
+    creates: list[float]
+
+
+def measure(count: int) -> list[Outcome]:
+    size = int(os.environ.get("CLUSTERS") or CLUSTERS)
+    hung = size // 10
+    with _bench(size) as bench:
+        healthy = bench.phase(0, count)
+        memory = bench.monitor().memory_full_info().pss / 1e6
+        troubled = bench.phase(hung, count)
+    cpu = pairs.ratios_of(healthy.cpu)
+    notes = [
+        f"the whole worker: {cpu['ours'] * 1000:.2f} ms for each member check",
+        f"the three calls on an open channel: {cpu['theirs'] * 1000:.2f} ms",
+        f"the monitor takes {memory:.0f} MB PSS with {size} clusters",
+    ]
+    return [
+        of_ratios("health: CPU", TARGET_CPU, cpu, notes),
+        _age(f"health: oldest check of {size}", healthy),
+        _age(f"health: the same, {hung} hung", troubled),
+        _growth(
+            f"health: interval, {hung} hung", troubled.intervals, healthy.intervals
+        ),
+        _growth(f"health: create, {hung} hung", troubled.creates, healthy.creates),
+    ]
+
+
+def _age(figure: str, phase: Phase) -> Outcome:
+    return Outcome(
+        figure=figure,
+        target=TARGET_AGE,
+        unit="s",
+        median=phase.oldest,
+        least=phase.oldest,
+        most=phase.oldest,
+        count=len(phase.intervals),
+    )
+
+
+def _growth(figure: str, after: list[float], before: list[float]) -> Outcome:
+    ours, theirs = statistics.median(after), statistics.median(before)
+    return Outcome(
+        figure=figure,
+        target=TARGET_GROWTH,
+        unit="×",
+        median=ours / theirs,
+        least=min(after) / theirs,
+        most=max(after) / theirs,
+        low=pairs.interval(after[:200])[0] / pairs.interval(before[:200])[1],
+        ours=ours,
+        theirs=theirs,
+        count=len(after),
+    )
+
+
+class Bench:
+    """A panel with its simulated fleet."""
+
+    def __init__(
+        self, panel: Panel, door: Door, fleet: Fleet, simulator: Simulator
+    ) -> None:
+        self._panel, self._door = panel, door
+        self._fleet, self._simulator = fleet, simulator
+
+    def monitor(self) -> psutil.Process:
+        return next(p for p in self._worker() if is_monitor(p))
+
+    def phase(self, hung: int, creates: int) -> Phase:
+        self._simulator.hang(hung)
+        expected = self._fleet.clusters
+        states = ["healthy"] * (expected - hung) + ["unreachable"] * hung
+        until(
+            lambda: sorted(row[1] for row in self._observations()) == states,
+            600,
+            lambda: str({row[1] for row in self._observations()}),
+        )
+        threading.Event().wait(WINDOW_SECONDS)  # the channels open
+        with self._sampling() as seen:
+            cpu = [self._cpu_window() for _ in range(WINDOWS)]
+            times = [self._create(f"real-{hung}-{n}") for n in range(creates)]
+        ended = time.time()
+        gaps = {
+            name: [b - a for a, b in pairwise(sorted(checks))]
+            for name, checks in seen.items()
+        }
+        others = [self._fleet.spec(n).name for n in range(hung, expected)]
+        return Phase(
+            cpu=cpu,
+            intervals=[gap for name in others for gap in gaps[name]],
+            oldest=max(max([*gaps[n], ended - max(seen[n])]) for n in seen),
+            creates=times,
+        )
+
+    def _observations(self) -> list[tuple[str, str, float]]:
+        with closing(
+            sqlite3.connect(self._panel.home.database, timeout=60)
+        ) as database:
+            return database.execute(_SEEN).fetchall()
+
+    @contextmanager
+    def _sampling(self) -> Iterator[dict[str, set[float]]]:
+        """Collect the times of all checks, by cluster name."""
+        seen: dict[str, set[float]] = {}
+        stop = threading.Event()
+
+        def sample() -> None:
+            for name, _, at in self._observations():
+                seen.setdefault(name, set()).add(at)
+
+        def keep_sampling() -> None:
+            while not stop.wait(2):
+                sample()
+
+        thread = threading.Thread(target=keep_sampling)
+        thread.start()
+        try:
+            yield seen
+        finally:
+            stop.set()
+            thread.join()
+        sample()
+
+    def _worker(self) -> list[psutil.Process]:
+        worker = psutil.Process(self._panel.pids()["worker"])
+        return [worker, *worker.children()]
+
+    def _cpu_window(self) -> pairs.Pair:
+        def read() -> tuple[float, int]:
+            used = sum(sum(process.cpu_times()[:4]) for process in self._worker())
+            return used, self._simulator.member_checks()
+
+        used, checks = read()
+        threading.Event().wait(WINDOW_SECONDS)
+        used_after, checks_after = read()
+        ours = (used_after - used) / (checks_after - checks)
+        pair = pairs.Pair(ours=ours, theirs=self._reference())
+        complain(f"  CPU: {ours * 1000:.2f} ms / {pair.theirs * 1000:.2f} ms")
+        return pair
+
+    def _reference(self) -> float:
+        """Return the CPU time of Status, Range and MemberList on an open channel."""
+        spec = self._fleet.spec(self._fleet.clusters - 1)
+        address = f"{spec.bind_address}:{spec.members[0].client_port}"
+        with grpc.insecure_channel(address, [("grpc.enable_http_proxy", 0)]) as channel:
+            calls = [
+                (etcdrpc.MaintenanceStub(channel).Status, etcdrpc.StatusRequest()),
+                (
+                    etcdrpc.KVStub(channel).Range,
+                    etcdrpc.RangeRequest(key=b"health", count_only=True),
+                ),
+                (
+                    etcdrpc.ClusterStub(channel).MemberList,
+                    etcdrpc.MemberListRequest(linearizable=True),
+                ),
+            ]
+            grpc.channel_ready_future(channel).result(30)
+            began = time.process_time()
+            for call, request in calls * REFERENCE_CHECKS:
+                call(request, timeout=30)
+            return (time.process_time() - began) / REFERENCE_CHECKS
+
+    def _create(self, name: str) -> float:
+        ports = free_ports(6)
+        seconds = self._door.create(
+            {
+                "name": name,
+                "version": parts.etcd_dir("3").name,
+                "hosts": ["local"],
+                "client_ports": ports[:3],
+                "peer_ports": ports[3:],
+            }
+        )
+        self._door.delete(name)
+        complain(f"  create: {seconds:.2f} s")
+        return seconds
+
+
+@contextmanager
+def _bench(size: int) -> Iterator[Bench]:
+    with scratch("fleet") as folder:
+        ports = tuple(free_ports(6))
+        fleet = Fleet(clusters=size, hosts=HOSTS, folder=str(folder), ports=ports)
+        core, *others = sorted(os.sched_getaffinity(0))
+
+        def prepare(panel: Panel) -> None:
+            fleet.seed(panel.environment)
+            panel.prefix = ("taskset", "--cpu-list", str(core))
+
+        etcd = str(parts.etcd_dir("3"))
+        with (
+            simulated(fleet, cores=others or [core]) as simulator,
+            running(prepare, ETCDPANEL_ETCD_DIRS=etcd) as (panel, door),
+        ):
+            door.usable_host("local")
+            yield Bench(panel, door, fleet, simulator)

@@ -1,0 +1,208 @@
+"""Simulated etcd members behind real gRPC servers, and the engines that list them.
+
+`python -m tests.bench.simulator JSON` serves a `Fleet`. Each input line is a number:
+that many clusters hang from then on. The reply is the count of member checks answered.
+"""
+
+import asyncio
+import json
+import resource
+import socket
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingUnixStreamServer
+from subprocess import PIPE, Popen
+from typing import Any
+from urllib.parse import parse_qs, urlsplit
+
+from clusters.core.labels import object_labels
+from clusters.core.names import LABEL
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.etcd.compat import etcdrpc, grpc
+from etcdpanel.home import ROOT
+from tests.bench.fleet import INSTALLATION, Fleet, operation_id
+
+
+class Simulator:
+    """The controls of a running simulator process."""
+
+    def __init__(self, process: Popen[str]) -> None:
+        self.process = process
+        self._hung = 0
+
+    def hang(self, clusters: int) -> None:
+        """Make the first clusters accept connections and answer nothing."""
+        self._hung = clusters
+        self.member_checks()
+
+    def member_checks(self) -> int:
+        self.process.stdin.write(f"{self._hung}\n")
+        self.process.stdin.flush()
+        return int(self.process.stdout.readline())
+
+
+@contextmanager
+def simulated(fleet: Fleet, cores: list[int]) -> Iterator[Simulator]:
+    command = ["taskset", "--cpu-list", ",".join(map(str, cores))]
+    command += [sys.executable, "-m", __name__, fleet.argument()]
+    with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as process:
+        try:
+            simulator = Simulator(process)
+            simulator.member_checks()  # returns when all servers listen
+            yield simulator
+        finally:
+            process.kill()
+
+
+class _Members:
+    """One gRPC server for each member. The index grows, as on a cluster in use."""
+
+    def __init__(self) -> None:
+        self.hung = 0
+        self.checks = 0
+        self._open: list[Any] = []
+
+    async def serve(self, number: int, spec: ClusterSpec, member: MemberSpec) -> None:
+        ids = {m.name: spec.member_id(m) for m in spec.members}
+        header = {
+            "cluster_id": spec.predicted_cluster_id(),
+            "member_id": ids[member.name],
+            "revision": 7,
+        }
+        status = etcdrpc.StatusResponse(
+            header=header,
+            version=spec.version,
+            leader=ids["etcd1"],
+            raftTerm=2,
+            dbSize=20_480,
+            dbSizeInUse=16_384,
+        )
+        members = [
+            {
+                "ID": ids[m.name],
+                "name": m.name,
+                "peerURLs": [spec.peer_url(m)],
+                "clientURLs": [spec.client_url(m)],
+            }
+            for m in spec.members
+        ]
+        responses = {
+            ("Maintenance", "Status"): status,
+            ("KV", "Range"): etcdrpc.RangeResponse(header=header),
+            ("Cluster", "MemberList"): etcdrpc.MemberListResponse(
+                header=header, members=members
+            ),
+        }
+        server = grpc.aio.server(
+            handlers=[
+                grpc.method_handlers_generic_handler(
+                    f"etcdserverpb.{service}", {method: self._handler(number, response)}
+                )
+                for (service, method), response in responses.items()
+            ]
+        )
+        server.add_insecure_port(f"{spec.bind_address}:{member.client_port}")
+        await server.start()
+        # Peer ports are only asked when a member hangs, and then never answer.
+        peer = socket.create_server((spec.bind_address, member.peer_port))
+        self._open += [server, peer]
+
+    def _handler(self, number: int, response: Any) -> Any:
+        async def respond(_request: bytes, _context: Any) -> bytes:
+            if number < self.hung:
+                await asyncio.Event().wait()
+            if isinstance(response, etcdrpc.StatusResponse):
+                self.checks += 1
+                response.raftIndex += 1
+            return response.SerializeToString()
+
+        return grpc.unary_unary_rpc_method_handler(respond)
+
+
+def _engine_responses(host: str, specs: list[ClusterSpec]) -> dict[str, bytes]:
+    """Return the responses of a Docker engine by path, as far as checks need them."""
+    found: dict[str, Any] = {
+        "/_ping": "OK",
+        "/version": {"ApiVersion": "1.41", "Version": "20.10.24"},
+        "/info": {"ID": host, "ServerVersion": "20.10.24", "OSType": "linux"},
+        "/images/json": [],
+        "/containers/json": [],
+        "/volumes": {"Volumes": []},
+        "/networks": [],
+    }
+    for spec in specs:
+        labels = object_labels(
+            installation=INSTALLATION,
+            cluster=spec.name,
+            operation=str(operation_id(spec)),
+            fence=1,
+        )
+        name = spec.network_name
+        network = {"Id": name, "Name": name, "Labels": labels, "Created": ""}
+        found["/networks"].append(network)
+        found[f"/networks/{name}"] = [network]
+        for member in spec.members:
+            name = spec.instance(member)
+            own = labels | {f"{LABEL}.member": member.name}
+            common = {
+                "Id": name,
+                "NetworkSettings": {"Networks": {spec.network_name: {}}},
+            }
+            found["/containers/json"].append(
+                common | {"Names": [f"/{name}"], "Labels": own, "State": "running"}
+            )
+            found[f"/containers/{name}/json"] = common | {
+                "Name": f"/{name}",
+                "State": {"Status": "running", "StartedAt": "2026-01-01T00:00:00Z"},
+                "Config": {"Labels": own, "Tty": True},
+                "HostConfig": {"RestartPolicy": {"Name": "unless-stopped"}},
+            }
+            volume = {"Name": spec.volume(member), "Labels": own}
+            found["/volumes"]["Volumes"].append(volume)
+            found[f"/volumes/{volume['Name']}"] = volume
+    return {path: json.dumps(body).encode() for path, body in found.items()}
+
+
+class _Engine(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        url = urlsplit(self.path)
+        path = url.path.removeprefix("/v1.41")
+        filters = json.loads(parse_qs(url.query).get("filters", ["{}"])[0])
+        if path == "/networks" and "name" in filters:
+            path += f"/{filters['name'][0]}"
+        body = self.server.responses.get(path)
+        self.send_response(200 if body else 404)
+        body = body or b'{"message": "not found"}'
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_: Any) -> None:
+        """Log nothing."""
+
+
+async def _main(fleet: Fleet) -> None:
+    specs, members = list(fleet.specs()), _Members()
+    for host in map(fleet.host, range(fleet.hosts)):
+        engine = ThreadingUnixStreamServer(fleet.socket(host), _Engine)
+        engine.daemon_threads = True
+        engine.responses = _engine_responses(host, [s for s in specs if s.on(host)])
+        threading.Thread(target=engine.serve_forever, daemon=True).start()
+    for number, spec in enumerate(specs):
+        for member in spec.members:
+            await members.serve(number, spec, member)
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        members.hung = int(line)
+        sys.stdout.write(f"{members.checks}\n")
+        sys.stdout.flush()
+
+
+if __name__ == "__main__":
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    asyncio.run(_main(Fleet(**json.loads(sys.argv[1]))))
