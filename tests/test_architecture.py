@@ -39,7 +39,7 @@ def tree(path):
 
 
 def headings(page):
-    text = (ROOT / "docs" / page).read_text(encoding="utf-8")
+    text = (ROOT / page).read_text(encoding="utf-8")
     return set(re.findall(r"^## (\S+)", text, re.MULTILINE))
 
 
@@ -91,16 +91,16 @@ def test_the_floors_hold():
 
 @pytest.mark.parametrize("kind", HostKind)
 def test_every_kind_of_host_has_a_driver_and_a_page(kind):
-    assert kind.value in headings("drivers.md")
+    assert kind.value in headings("docs/drivers.md")
     assert has_module("drivers", kind.value)
 
 
 @pytest.mark.parametrize("mode", BootstrapMode)
 def test_every_bootstrap_mode_has_a_heading_and_a_page_of_its_own(mode):
-    assert mode.value in headings("bootstrap.md")
+    overview = (ROOT / "docs/bootstrap.md").read_text(encoding="utf-8")
     page = f"bootstrap-{mode.value.replace('_', '-')}.md"
     assert (ROOT / "docs" / page).exists()
-    assert page in (ROOT / "docs/bootstrap.md").read_text(encoding="utf-8")
+    assert f"\n| [{mode.value}]({page}) |" in overview
 
 
 def has_module(package, name):

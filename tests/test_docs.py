@@ -1,4 +1,4 @@
-"""The documentation is complete, leads somewhere, and has one form."""
+"""The documentation is complete, its links work, and its format is consistent."""
 
 import re
 from pathlib import Path
@@ -10,11 +10,12 @@ from clusters.core.diagnosis import ALL_CAUSES
 from clusters.core.diagnosis.causes import DISCOVERY_CAUSES
 from clusters.core.releases import LINES
 from clusters.core.spec import BootstrapMode
+from clusters.core.topology import FIRST_CLIENT_PORT
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 README = (ROOT / "README.md").read_text()
-OVERVIEW = (DOCS / "bootstrap.md").read_text()
+OVERVIEW = (ROOT / "docs/bootstrap.md").read_text()
 PAGES = {
     mode: DOCS / f"bootstrap-{mode.replace('_', '-')}.md" for mode in BootstrapMode
 }
@@ -48,13 +49,12 @@ def prose(page):
 
 def test_each_page_is_in_the_table_of_the_readme():
     table = README[README.index("\n## Documentation\n") :]
-    rows = set(re.findall(r"^\|.*?\]\((docs/[^)]+)\)", table, re.MULTILINE))
-    pages = {named(page) for page in DOCS.glob("*.md")}
-    assert rows == pages | {"docs/decisions/README.md"}
+    links = set(re.findall(r"\]\((docs/[^)]+)\)", table))
+    assert links == {named(page) for page in {*DOCS.rglob("*.md")} - {*DECISIONS}}
 
 
 def test_each_decision_is_in_the_table_of_decisions():
-    table = (DOCS / "decisions/README.md").read_text()
+    table = (ROOT / "docs/decisions/README.md").read_text()
     rows = re.findall(r"^\| (\d+) \| \[[^]]+\]\(([^)]+)\)", table, re.MULTILINE)
     assert [name for _, name in rows] == [page.name for page in DECISIONS]
     assert [int(number) for number, _ in rows] == list(range(1, len(rows) + 1))
@@ -65,30 +65,38 @@ def test_decisions_have_one_shape(page):
     number = int(page.name.split("-")[0])
     parts = re.findall(r"^\*\*(\w+)\.\*\*", page.read_text(), re.MULTILINE)
     assert page.read_text().startswith(f"# {number}. ")
-    assert [part for part in parts if part != "How"] == ["Decision", "Why", "Price"]
+    assert [part for part in parts if part != "How"] == ["Decision", "Why", "Cost"]
 
 
 @pytest.mark.parametrize("command", ["demo", "run", "test"])
 def test_the_first_screen_says_how_to_begin(command):
     screen = README[: README.index("\n## ")]
-    assert re.search(rf"^make {command}\b", screen, re.MULTILINE)
+    assert re.search(rf"^(\| `)?make {command}`?( |$)", screen, re.MULTILINE)
     makefile = (ROOT / "Makefile").read_text()
     assert re.search(rf"^{command}:", makefile, re.MULTILINE)
+
+
+def test_the_first_commands_have_no_placeholder_and_use_the_default_port():
+    commands = FENCED.findall(README)[0]
+    assert re.findall(r"[<>…#]", commands) == []
+    for text in (commands, (DOCS / "getting-started.md").read_text()):
+        for call in ("put hello world", "get hello"):
+            assert f"--endpoints=127.0.0.1:{FIRST_CLIENT_PORT} {call}\n" in text
 
 
 def test_the_figures_of_the_readme_are_those_of_their_page():
     chapter = README[README.index("\n## Figures\n") :].split("\n## ")[1]
     figures = re.findall(r"\d[\d.]* (?:s|MB)\b", chapter)
-    page = (DOCS / "performance.md").read_text()
+    page = (ROOT / "docs/performance.md").read_text()
     assert figures
     assert [figure for figure in figures if figure not in page] == []
 
 
-# Leads somewhere
+# Links
 
 
 def anchors(page):
-    """As GitHub makes them of headings."""
+    """Return the anchors that GitHub generates for the page's headings."""
     titles = re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
     plain = (re.sub(r"[^\w\- ]", "", title.lower()) for title in titles)
     return {title.replace(" ", "-") for title in plain}
@@ -105,7 +113,7 @@ def test_links_lead_somewhere(page):
 @pytest.mark.parametrize("page", sorted(DOCS.rglob("*.md")), ids=named)
 def test_each_page_leads_back_to_the_table(page):
     links = {(page.parent / link).resolve() for link, _ in LINK.findall(prose(page))}
-    assert ROOT / "README.md" in links or DOCS / "decisions/README.md" in links
+    assert ROOT / "README.md" in links or ROOT / "docs/decisions/README.md" in links
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
@@ -121,12 +129,12 @@ def test_pages_that_the_code_names_are_there():
             assert (ROOT / name).exists(), (named(source), name)
 
 
-# One form
+# Format
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
 def test_lines_have_one_width(page):
-    """A row of a table or of HTML, and a command, cannot be broken."""
+    """Table rows, HTML and code blocks cannot be wrapped, so they are exempt."""
     lines = prose(page).splitlines()
     long = [
         line for line in lines if len(line) > WIDTH and line.lstrip()[0] not in "|<"
@@ -150,15 +158,14 @@ def test_pictures_are_small():
 
 @pytest.mark.parametrize("mode", BootstrapMode)
 def test_each_mode_has_a_section_and_a_page(mode):
-    assert f"\n## {mode.value}\n" in OVERVIEW
-    assert f"({PAGES[mode].name})" in OVERVIEW
+    assert f"\n| [{mode.value}]({PAGES[mode].name}) |" in OVERVIEW
     assert PAGES[mode].read_text().startswith(f"# {mode.value}")
 
 
 def test_the_grid_of_the_docs_is_that_of_the_rules():
     rows = {}
     for mode, _, misfit in grid():
-        rows.setdefault(mode, []).append("**refused**" if misfit else "forms")
+        rows.setdefault(mode, []).append("**no**" if misfit else "yes")
     lines = (f"{major}.{minor}" for major, minor in LINES)
     assert f"\n| mode | {' | '.join(lines)} |\n" in OVERVIEW
     for mode, cells in rows.items():
@@ -178,7 +185,8 @@ def test_each_cause_of_discovery_is_in_the_docs(code):
 
 def test_no_page_names_a_cause_that_there_is_not():
     known = {cause.code for cause in ALL_CAUSES}
-    row = re.compile(r"^\|[^|]*\|((?: `[a-z_]+`,?)+) \|[^|]*\|[^|]*\|$", re.MULTILINE)
+    row = re.compile(r"^\|[^|]*\|((?: `[a-z_]+`,?)+) \|[^|]*\|$", re.MULTILINE)
+    assert row.search(PAGES[BootstrapMode.STATIC].read_text())
     for page in PAGES.values():
         for cell in row.findall(page.read_text()):
             assert set(re.findall(r"`([a-z_]+)`", cell)) <= known, (page, cell)

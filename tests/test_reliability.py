@@ -1,4 +1,4 @@
-"""The table of faults has a test for each, and each test that makes one."""
+"""The table of faults and the tests marked with `fault` match."""
 
 import ast
 import re
@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGE = (ROOT / "docs/reliability.md").read_text()
+PAGE = (ROOT / "docs/fault-tests.md").read_text()
 LINES = re.findall(r"^\| ([FP]\d+) \|(.*)\|$", PAGE, re.MULTILINE)
 ROWS = dict(LINES)
 NAMED = re.compile(r"`(tests/[\w/]+\.py)(?:::(\w+))?`")
@@ -21,7 +21,7 @@ def functions(file):
 
 
 def marked():
-    """Which fault each test on real parts makes."""
+    """Yield the fault ID, file and name of each marked test."""
     for file in sorted((ROOT / "tests/faults").rglob("test_*.py")):
         for name, function in functions(str(file.relative_to(ROOT))).items():
             for mark in function.decorator_list:

@@ -1,1 +1,1 @@
-"""Faults of the programme on real parts; docs/reliability.md has the table."""
+"""Faults of the programme on real parts; docs/fault-tests.md has the table."""
