@@ -19,7 +19,7 @@ from tests import parts, sampling
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.losing import lose, may_be_replaced
 from tests.scenarios.panels import etcdctl, etcds_of, unique
-from tests.up.panels import NEVER, until
+from tests.up.panels import NEVER, is_monitor, until
 
 KILLS = 10
 RECOVERY = 10.0
@@ -60,7 +60,8 @@ def kill_child(driven):
 def children_of_worker(driven):
     """None of one that has just gone."""
     with suppress(KeyError, psutil.NoSuchProcess):
-        return psutil.Process(driven.panel.pids()["worker"]).children()
+        children = psutil.Process(driven.panel.pids()["worker"]).children()
+        return [child for child in children if not is_monitor(child)]
     return []
 
 

@@ -27,7 +27,7 @@ from etcdpanel.up import broker
 from tests import parts
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, Driven, home_of, remove_members
-from tests.up.panels import NEVER, Panel, alive, until
+from tests.up.panels import NEVER, Panel, alive, is_monitor, until
 
 # Short, so that a frozen worker is overtaken in seconds; heartbeats come four times
 # in it, which a machine that is four times too busy still manages.
@@ -137,7 +137,7 @@ class Ground:
     def pool(self) -> list[int]:
         """The processes in which slices of operations run: a worker's children, and
         for a while the one that goes on where there is no broker."""
-        return [child for pid in self.workers().values() for child in children(pid)]
+        return [child for pid in self.workers().values() for child in pool_of(pid)]
 
     def broker_answers(self) -> bool:
         """Does it take commands? While it loads its file it does not yet."""
@@ -163,12 +163,21 @@ class Ground:
         return (
             {"web", "worker", "beat", "broker"} <= set(pids)
             and all(alive(pid) for pid in pids.values())
-            and all(len(children(pid)) >= self.size for pid in self.workers().values())
+            and all(len(pool_of(pid)) >= self.size for pid in self.workers().values())
         )
 
     def alone(self) -> bool:
         """And nobody beside them."""
         return len(self.pool()) == PROCESSES
+
+
+def pool_of(worker: int) -> list[int]:
+    """Return the worker's children except its health monitor."""
+    try:
+        found = psutil.Process(worker).children()
+    except psutil.NoSuchProcess:
+        return []
+    return sorted(child.pid for child in found if not is_monitor(child))
 
 
 def children(pid: int) -> list[int]:
