@@ -9,7 +9,7 @@ from clusters.core.observed import InstanceSeen, ObjectSeen, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import Driver
 from clusters.engine import provenance, wiring
-from clusters.engine.steps.health import probe_members
+from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Host, Installation
 
 

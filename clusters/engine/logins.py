@@ -12,7 +12,7 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
 from clusters.engine.belonging import without_strangers
-from clusters.engine.steps.health import probe_members
+from clusters.engine.probes import probe_members
 from clusters.engine.steps.logins import without_quorum
 from clusters.models import Cluster, LoginTrial
 from clusters.models.login_trial import LIFETIME, TrialState

@@ -45,9 +45,9 @@ from clusters.engine.job import Tools
 from clusters.engine.member_diagnosis import of_data, why_down
 from clusters.engine.observe import observe
 from clusters.engine.odd_ones import odd_ones
+from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.quota import proposed_quota
 from clusters.engine.silence import why_silent
-from clusters.engine.steps.health import PROBE_TIMEOUT, probe_members
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
 from clusters.models.cluster_login import LoginLostError

@@ -8,7 +8,7 @@ from django.db import connection, transaction
 
 from clusters.core.names import LABEL
 from clusters.engine import wiring
-from clusters.engine.steps.health import probe_members
+from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Event, Member, Operation, PortLease, StepRecord
 from clusters.models.operation import ACTIVE
 

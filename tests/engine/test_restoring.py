@@ -7,7 +7,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.engine import sweep, wiring
-from clusters.engine.steps.health import probe_members
+from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Operation, Snapshot
 from tests.engine.conftest import ASKER
 

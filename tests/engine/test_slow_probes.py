@@ -4,7 +4,7 @@ import pytest
 
 from clusters import actions
 from clusters.core.observed import MemberReport
-from clusters.engine.steps.health import PROBE_TIMEOUT
+from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.engine.steps.membership import LeaveCluster
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster

@@ -30,7 +30,7 @@ from clusters.engine import watch, wiring
 from clusters.engine.health.listings import Listing, ListingCache
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
-from clusters.engine.steps.health import PROBE_TIMEOUT
+from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.channels import ChannelPool
 from clusters.models import Cluster, Host, Member
 from clusters.models.cluster_login import LoginLostError

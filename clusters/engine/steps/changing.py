@@ -15,8 +15,8 @@ from clusters.core.upgrades import gate_problems
 from clusters.engine.job import Job
 from clusters.engine.preflight import newcomer_findings
 from clusters.engine.preflight.discovery import meeting_findings
+from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import Handler, judged
-from clusters.engine.steps.health import probe_members
 
 
 class KeepOptions(Handler):

@@ -19,16 +19,16 @@ from clusters.core.observed import InstanceSeen, MemberReport, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.releases import Version
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.core.writes import write_failed
 from clusters.engine.belonging import serves_here
-from clusters.engine.job import Job, Tools
+from clusters.engine.job import Job
+from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import Handler
 from clusters.engine.steps.members import exited
 
-PROBE_TIMEOUT = 1.0
 # For a second probe, before a missing answer fails an operation.
 PATIENT_TIMEOUT = 5.0
 _ETCD_ERRORS = range(1, 126)
@@ -114,13 +114,6 @@ def _other_release(job: Job, found: str) -> Failed:
         ),
         advice=say("Name an image of the present release, or ask for an upgrade."),
     )
-
-
-def probe_members(
-    spec: ClusterSpec, tools: Tools, seconds: float = PROBE_TIMEOUT
-) -> dict[str, MemberReport]:
-    """Ask every voter at once, each with a short deadline."""
-    return tools.etcd(spec).probe_all([m.name for m in spec.peers], seconds)
 
 
 def probe_patiently(

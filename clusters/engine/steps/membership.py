@@ -10,12 +10,9 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
+from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import (
-    PATIENT_TIMEOUT,
-    PROBE_TIMEOUT,
-    probe_members,
-)
+from clusters.engine.steps.health import PATIENT_TIMEOUT
 from clusters.engine.steps.members import exited, missing
 from clusters.etcd.membership import Membership
 

@@ -8,8 +8,8 @@ from clusters.core.replaceable import replace_problems
 from clusters.core.spec import Role
 from clusters.engine.job import Job
 from clusters.engine.preflight import place_findings
+from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import Handler, judged
-from clusters.engine.steps.health import probe_members
 
 
 class CheckMember(Handler):

@@ -17,7 +17,7 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine.belonging import without_strangers
 from clusters.engine.job import Job
-from clusters.engine.steps.health import probe_members
+from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Observation, Operation, Snapshot, StepRecord
 from clusters.models.operation import Kind
 from clusters.models.step import StepState

@@ -9,8 +9,8 @@ from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import probe_members
 from clusters.engine.steps.members import missing
 
 POLL_SECONDS = 0.2

@@ -17,8 +17,8 @@ from clusters.core.writes import (
     write_failed,
 )
 from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import probe_members
 from clusters.etcd.logins import NEEDED, REFUSED
 from clusters.etcd.maintenance import Maintenance
 
