@@ -13,4 +13,4 @@ def role(request: HttpRequest) -> dict[str, object]:
     """
     user = getattr(request, "user", None)
     looks = SimpleLazyObject(lambda: user is not None and only_looks(user))
-    return {"only_looks": looks}
+    return {"is_viewer": looks}
