@@ -205,7 +205,7 @@ def _pairs(text: Text) -> str:
 
 
 def _lines(text: Text) -> str:
-    return f"{translate(text)} {gettext('One a line: team=payments.')}"
+    return f"{translate(text)} {gettext('One per line: team=payments.')}"
 
 
 _later, _with_commas, _as_pairs, _as_lines = (

@@ -59,8 +59,7 @@ def text(program: str) -> str:
     """The whole page."""
     translate = translator()
     lines = [
-        f"etcdpanel {__version__}: "
-        + translate(_("create etcd clusters and look after them")),
+        f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
         "",
         f"  {program} {translate(_('COMMAND [OPTIONS]'))}",
         f"  {program} {translate(_('COMMAND --help'))}",

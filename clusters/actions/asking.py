@@ -54,13 +54,13 @@ def authorise(asker: Asker, right: Right = Right.CHANGE) -> None:
         raise PanelError(say("Log in to do this."), code="not_allowed")
     if right == Right.CHANGE and only_looks(asker.user):
         raise PanelError(
-            say("Your account may look, but not change anything."),
+            say("Your account has the Viewer role and cannot make changes."),
             code="only_looks",
-            advice=say("Ask a superuser of this panel for the role “may change”."),
+            advice=say("Ask an admin for the Operator role."),
         )
     if right == Right.MANAGE_USERS and not asker.user.is_superuser:
         raise PanelError(
-            say("Only a superuser can manage users."), code="superuser_needed"
+            say("Only an admin can manage users."), code="superuser_needed"
         )
 
 
@@ -146,7 +146,7 @@ def changed_meanwhile(cluster_name: str) -> ConflictError:
     return ConflictError(
         say("{name} was just changed by another request.", name=cluster_name),
         code="changed_meanwhile",
-        advice=say("Reload it, then try again."),
+        advice=say("Reload, then try again."),
     )
 
 
@@ -179,7 +179,7 @@ def refuse_while_busy(cluster_name: str) -> None:
         done=done,
         total=total,
     )
-    advice = say("Wait until it ends, or cancel it.")
+    advice = say("Wait for that operation to finish, or cancel it.")
     if running.paused_at is not None:
         text = say(
             "{who} has paused {kind} of {cluster}; {done} of {total} steps done.",
@@ -189,7 +189,7 @@ def refuse_while_busy(cluster_name: str) -> None:
             done=done,
             total=total,
         )
-        advice = say("Resume it, or cancel it.")
+        advice = say("Resume or cancel that operation.")
     raise ConflictError(
         text,
         code="operation_running",

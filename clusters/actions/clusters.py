@@ -126,7 +126,10 @@ def _delete(asker: Asker, request: dict[str, Any], generation: int | None) -> Op
             raise ConflictError(
                 say("No snapshot can be taken while the cluster is being created."),
                 code="snapshot_during_create",
-                advice=say("Wait until it is created, or delete it without one."),
+                advice=say(
+                    "Wait until the cluster is created, or delete it without a "
+                    "snapshot."
+                ),
             )
         cancelled = cancel(asker, running, removes=True)
         if cancelled.removes or cancelled.cluster is None:

@@ -34,7 +34,7 @@ def refuse_old(cluster: Cluster, generation: int | None) -> None:
         raise ConflictError(
             say("{name} has changed since this form was opened.", name=cluster.name),
             code="stale_form",
-            advice=say("Reload it, then try again."),
+            advice=say("Reload, then try again."),
             extra={
                 "difference": {
                     "generation": {"yours": generation, "now": cluster.generation},

@@ -57,7 +57,7 @@ def forget_login(asker: Asker, name: str) -> None:
 def _problems(user: str, password: str) -> Iterator[Problem]:
     for field, value in (("user", user), ("password", password)):
         if not value:
-            text = say("Enter one.")
+            text = say("This field is required.")
             yield Problem(field=field, code="required", text=text)
         elif len(value) > _LONGEST:
             text = say("At most {most} characters.", most=_LONGEST)
@@ -86,7 +86,7 @@ def _tried(cluster: Cluster, sealed: str) -> Problem | None:
 def _problem(trial: LoginTrial) -> Problem:
     found = trial.problem
     if found and found["code"] == "login_refused":
-        text = say("etcd refuses this user with this password.")
+        text = say("etcd rejected this user name or password.")
         return Problem(field="password", code=found["code"], text=text)
     if found and not found["is_away"]:
         why = Text.from_json(found["text"])
@@ -97,5 +97,5 @@ def _problem(trial: LoginTrial) -> Problem:
     why = say("No worker responded in time.")
     if found:
         why = Text.from_json(found["text"])
-    text = say("The login could not be tried: {why}", why=why)
+    text = say("The credentials could not be tested: {why}", why=why)
     return Problem(field="password", code=UNTESTED, text=text, can_accept=True)

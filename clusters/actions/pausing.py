@@ -43,7 +43,7 @@ def resume_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
             raise ConflictError(
                 say("A member is being rolled back."),
                 code="taking_back",
-                advice=say("Wait until it is paused again, then resume it."),
+                advice=say("Wait until the operation is paused again, then resume it."),
             )
         if operation.pause_actor:
             _resume(asker, operation)
@@ -85,16 +85,17 @@ def _locked(operation_id: uuid.UUID) -> Operation:
 
 def _refuse_unpausable(operation: Operation) -> None:
     if not operation.rules.halfway:
-        raise _cannot_pause(
-            say("It does not change one member after the other, so it has no pause.")
-        )
+        raise _cannot_pause(say("Only rolling operations can be paused."))
     if operation.ending or operation.cancel_requested_at:
-        raise _cannot_pause(say("It is being rolled back already."))
+        raise _cannot_pause(say("The operation is already being rolled back."))
     course = course_of(operation)
     if course.turns and course.next is None:
         name = course.turns[-1].member
         raise _cannot_pause(
-            say("{name} is the last member, and its turn has begun.", name=name)
+            say(
+                "{name} is the last member, and its change has already started.",
+                name=name,
+            )
         )
 
 
@@ -106,15 +107,15 @@ def _refuse_unreturnable(operation: Operation) -> None:
     way_back = operation.rules.way_back
     if operation.paused_at is None:
         raise ConflictError(
-            say("It is not paused."),
+            say("The operation is not paused."),
             code="not_paused",
-            advice=say("Pause it first, then wait until it stands still."),
+            advice=say("Pause the operation and wait for the pause to take effect."),
         )
     if way_back is None or way_back.one is None or not course_of(operation).latest:
         raise ConflictError(
-            say("No member can be rolled back alone."),
+            say("No member can be rolled back individually."),
             code="nothing_to_take_back",
-            advice=say("Resume it, or cancel it."),
+            advice=say("Resume or cancel that operation."),
         )
 
 
@@ -124,7 +125,7 @@ def _refuse_other_member(operation: Operation, member: str) -> None:
         raise ConflictError(
             say("{name} is no longer the member that was changed last.", name=member),
             code="stale_form",
-            advice=say("Reload it, then try again."),
+            advice=say("Reload, then try again."),
         )
 
 

@@ -110,7 +110,10 @@ def undo_restore(
             raise ConflictError(
                 say("{name} was restored again in the meantime.", name=name),
                 code="restored_again",
-                advice=say("Check what the undo returns to now, then confirm again."),
+                advice=say(
+                    "Review the data that the undo would now restore, then confirm "
+                    "again."
+                ),
             )
         if wrong := unaccepted(tuple(undo_problems(name)), accept):
             raise SpecError(wrong)
@@ -155,10 +158,11 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
             raise SpecError(wrong)
         if shown not in {"", found.fingerprint}:
             raise ConflictError(
-                say("The data that is left of {name} has changed.", name=name),
+                say("The remaining data of {name} has changed.", name=name),
                 code="source_changed",
                 advice=say(
-                    "Check what the recovery would use now, then confirm again."
+                    "Review the data that the recovery would now use, then confirm "
+                    "again."
                 ),
             )
         # The clock of a new host is no reason to stay without a cluster.
@@ -221,5 +225,7 @@ def _start(
 
 def _refuse_unconfirmed(name: str, confirm: str) -> None:
     if confirm != name:
-        text = say("Type {name} to confirm: all clients lose their place.", name=name)
+        text = say(
+            "Type {name} to confirm: all clients must reconnect and resync.", name=name
+        )
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])

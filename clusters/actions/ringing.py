@@ -67,7 +67,9 @@ def has_external_broker() -> bool:
 def _ring(task: str, *subjects: uuid.UUID | int) -> bool:
     name = f"clusters.tasks.{task}"
     if not _hands.acquire(blocking=False):
-        log.warning("The broker hangs: nobody rings for %s %s", name, subjects)
+        log.warning(
+            "The broker is unresponsive: %s %s was not enqueued", name, subjects
+        )
         return False
     refused = threading.Event()
     told = tuple(str(subject) for subject in subjects)

@@ -60,12 +60,15 @@ def change_key(asker: Asker, name: str, access_key: str, secret_key: str) -> Pla
     try:
         known = place.secrets
     except SealBrokenError as error:
-        text = say("Its keys cannot be decrypted. Remove this place and add it again.")
+        text = say(
+            "The destination's keys cannot be decrypted. Remove the destination and "
+            "add it again."
+        )
         problem = Problem(field="secret_key", code=error.code, text=text)
         raise SpecError([problem]) from error
     secrets = replace(known, access_key=access_key, secret_key=secret_key)
     if not place.address.is_bucket:
-        text = say("A folder has no key.")
+        text = say("A folder destination has no access key.")
         raise SpecError([Problem(field="access_key", code="key_unused", text=text)])
     if wrong := tuple(key_problems(place.address, secrets)):
         raise SpecError(wrong)
@@ -97,7 +100,7 @@ def fetch_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Snapshot:
     if row.is_here:
         return row
     if not row.copies.exists():
-        text = say("No place has this snapshot any more.")
+        text = say("No backup destination has this snapshot anymore.")
         raise NotFoundError(text, code="snapshot_nowhere")
     Snapshot.objects.filter(pk=row.pk).update(wanted_here=True)
     transaction.on_commit(ring_snapshots)

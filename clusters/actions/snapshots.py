@@ -68,7 +68,7 @@ def delete_snapshot(
         raise ConflictError(
             say("An operation in progress uses this snapshot."),
             code="snapshot_in_use",
-            advice=say("Wait until it has ended, or cancel it."),
+            advice=say("Wait for the operation to finish, or cancel it."),
         )
     warnings = deletion_warnings(snapshot_id)
     if refused := unaccepted(warnings, accept):
@@ -93,17 +93,17 @@ def open_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> SnapshotFile:
     if asker.user is not None and only_looks(asker.user):
         raise PanelError(
             say(
-                "Your account may look, but not download snapshots: they contain all "
-                "data of their cluster."
+                "Viewers cannot download snapshots, which contain all of a cluster's "
+                "data."
             ),
             code="only_looks",
-            advice=say("Ask a superuser of this panel for the role “may change”."),
+            advice=say("Ask an admin for the Operator role."),
         )
     authorise(asker)
     row = kept_snapshot(snapshot_id)
     if not row.is_here:
         raise NotFoundError(
-            say("The file of this snapshot is only at another place."),
+            say("This snapshot is stored only at a backup destination."),
             code="snapshot_away",
             advice=say("Copy it to the panel's disk first."),
         )
@@ -113,7 +113,7 @@ def open_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> SnapshotFile:
             say("The file of this snapshot is not on this machine."),
             code="snapshot_elsewhere",
             advice=say(
-                "It lies in the folder snapshots of the worker's ETCDPANEL_HOME."
+                "The file is in the snapshots folder of the worker's ETCDPANEL_HOME."
             ),
         )
     name = f"{row.cluster_name}-{row.key.rpartition('/')[2]}.db"

@@ -21,7 +21,10 @@ def try_uploaded(asker: Asker, row: Snapshot) -> Operation:
     """SpecError while there is no host for it; ConflictError if it wants a login."""
     if row.manifest["authentication"]:
         raise ConflictError(
-            say("The data of this snapshot wants a login, and the panel has none."),
+            say(
+                "This snapshot has authentication enabled, and the panel has no etcd "
+                "credentials."
+            ),
             code="login_on",
             advice=say("Restore it as a new cluster, and log in there."),
         )

@@ -111,7 +111,7 @@ def _refuse_newer(found: Contents) -> None:
     version = Version.parse(found.version)
     if version and version.line > NEWEST.line:
         text = say(
-            "The snapshot is of etcd {version}, and this panel knows etcd up to "
+            "The snapshot is from etcd {version}, but this panel supports etcd up to "
             "{newest}. Upgrade the panel first.",
             version=found.version,
             newest=str(NEWEST),

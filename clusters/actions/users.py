@@ -78,9 +78,9 @@ def refuse_last(user: User) -> None:
     list(User.objects.select_for_update().filter(is_superuser=True))
     if not managers() - {user.pk}:
         raise ConflictError(
-            say("{name} is the last superuser who can log in.", name=user.username),
+            say("{name} is the last admin who can log in.", name=user.username),
             code="last_superuser",
-            advice=say("Make another user a superuser first."),
+            advice=say("Make another user an admin first."),
         )
 
 
@@ -142,5 +142,5 @@ def _free_name(written: str, user: User) -> str:
 
 
 def _taken(name: str) -> SpecError:
-    text = say("There is a user {name} already.", name=name[:60])
+    text = say("A user named {name} already exists.", name=name[:60])
     return SpecError([Problem(field="name", code="name_taken", text=text)])

@@ -66,7 +66,7 @@ def _value(value: object) -> str:
 
 def _linked(words: str, operation_id: object) -> SafeString:
     url = operation_url(operation_id)
-    return format_html('{} <a href="{}">{}</a>', words, url, _("Watch it"))
+    return format_html('{} <a href="{}">{}</a>', words, url, _("View progress"))
 
 
 def started(operation: Operation) -> SafeString:

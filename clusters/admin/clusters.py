@@ -145,7 +145,7 @@ class ClusterAdmin(AskingAdmin):
         editable = (*_OF_THE_PANEL, *hidden)
         return (
             (None, {"fields": (*editable,)}),
-            (_("Definition"), {"fields": _DEFINITION}),
+            (_("Configuration"), {"fields": _DEFINITION}),
         )
 
     def get_readonly_fields(

@@ -132,7 +132,7 @@ class HostAdmin(admin.ModelAdmin):
         context |= {"show_save_and_add_another": False}
         return super().render_change_form(request, context, *args, **kwargs)
 
-    @admin.action(description=_("Accept the engine that is there now"))
+    @admin.action(description=_("Accept the new engine"))
     def accept_engine(self, request: HttpRequest, chosen: QuerySet[Host]) -> None:
         """After another engine was found at the address of a host."""
 

@@ -149,7 +149,9 @@ class OperationAdmin(ReadOnlyAdmin):
         def ask(operation: Operation) -> str:
             _may_ask(request, operation)
             actions.pause_operation(asker(request), operation.pk)
-            words = gettext("%(cluster)s: it stops before the next member.")
+            words = gettext(
+                "%(cluster)s: the operation will pause before the next member."
+            )
             return words % {"cluster": operation.cluster_name}
 
         ask_for_each(request, chosen, ask)
@@ -159,7 +161,7 @@ class OperationAdmin(ReadOnlyAdmin):
         def ask(operation: Operation) -> str:
             _may_ask(request, operation)
             actions.resume_operation(asker(request), operation.pk)
-            words = gettext("%(cluster)s: it goes on.")
+            words = gettext("%(cluster)s: the operation was resumed.")
             return words % {"cluster": operation.cluster_name}
 
         ask_for_each(request, chosen, ask)
@@ -200,7 +202,7 @@ class OperationAdmin(ReadOnlyAdmin):
     @admin.display(description=_("page"))
     def watch(self, operation: Operation) -> SafeString:
         url = operation_url(operation.pk)
-        return format_html('<a href="{}">{}</a>', url, gettext("Watch it"))
+        return format_html('<a href="{}">{}</a>', url, gettext("View progress"))
 
     @admin.display(description=_("cluster"))
     def of_cluster(self, operation: Operation) -> str:

@@ -30,7 +30,7 @@ class PlaceAdmin(ReadOnlyAdmin):
     def look(self, request: HttpRequest, chosen: QuerySet[Place]) -> None:
         def ask(place: Place) -> str:
             actions.look_at_place(asker(request), place.name)
-            return gettext("The panel opens %s now.") % place
+            return gettext("Checking the destination %s.") % place
 
         ask_for_each(request, chosen, ask)
 

@@ -141,7 +141,7 @@ class CheckAdmin(ReadOnlyAdmin):
         lines = ((word(x["level"]), x["code"], stored(x["text"])) for x in check.lines)
         return format_html_join("", "<p><b>{}</b> {}: {}</p>", lines) or "-"
 
-    @admin.display(description=_("definition"))
+    @admin.display(description=_("configuration"))
     def definition(self, check: Check) -> str:
         return data(check.spec)
 

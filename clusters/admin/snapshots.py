@@ -88,18 +88,21 @@ class SnapshotAdmin(ReadOnlyAdmin):
 
         ask_for_each(request, chosen, ask)
 
-    @admin.action(permissions=["keep"], description=_("Test restore"))
+    @admin.action(permissions=["keep"], description=_("Verify"))
     def prove(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
         def ask(row: Snapshot) -> str:
             operation = actions.prove_snapshot(asker(request), row.pk)
-            return gettext("A test restore of %s has begun.") % operation.cluster_name
+            return (
+                gettext("Started verifying the snapshot of %s.")
+                % operation.cluster_name
+            )
 
         ask_for_each(request, chosen, ask)
 
     @admin.action(permissions=["keep"], description=_("Delete with their files"))
     def remove(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
         def ask(row: Snapshot) -> str:
-            return gettext("%s is deleted.") % actions.delete_snapshot(
+            return gettext("%s was deleted.") % actions.delete_snapshot(
                 asker(request), row.pk
             )
 

@@ -122,7 +122,7 @@ _CLEARED = _(
 )
 _MIXED = _(
     "Only for a store that the panel runs. Remove this value, or the address and "
-    "login of the existing store."
+    "credentials of the existing store."
 )
 
 

@@ -217,7 +217,7 @@ class StoreAdmin(AskingAdmin):
     def for_panel(self, store: Store) -> str:
         return queries.store_page(store.name).panel_url
 
-    @admin.display(description=_("uses a login"))
+    @admin.display(description=_("uses credentials"))
     def logged_in(self, store: Store) -> str:
         has_login = store.lost_key is not None or bool(store.access.user)
         return gettext("yes") if has_login else gettext("no")

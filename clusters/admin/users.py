@@ -21,10 +21,10 @@ from clusters.queries.texts import translate
 
 def _role_field() -> forms.BooleanField:
     return forms.BooleanField(
-        label=_("May only look"),
+        label=_("Read-only (Viewer)"),
         required=False,
         help_text=_(
-            "Cannot change anything: not on the pages, by REST or on this site."
+            "Cannot make changes in the web UI, the REST API or the admin site."
         ),
     )
 
@@ -48,7 +48,7 @@ class UserForm(UserChangeForm):
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
         if cleaned.get("only_looks") and cleaned.get("is_superuser"):
-            self.add_error("only_looks", gettext("A superuser may do everything."))
+            self.add_error("only_looks", gettext("Admins have all permissions."))
         for name in ("is_active", "is_superuser"):
             if not cleaned.get(name, True):
                 self._refuse_last(name)
@@ -110,11 +110,11 @@ class PanelUserAdmin(UserAdmin):
         found = super().get_deleted_objects(users, request)
         going, counts, lacking, protected = found
         if not managers() - {user.pk for user in users}:
-            last = gettext("the last superuser who can log in")
+            last = gettext("the last admin who can log in")
             protected = [*protected, last]
         return going, counts, lacking, protected
 
-    @admin.display(description=_("May only look"), boolean=True)
+    @admin.display(description=_("Read-only (Viewer)"), boolean=True)
     def only_looks(self, user: User) -> bool:
         """What those see who may not change it."""
         return only_looks(user)

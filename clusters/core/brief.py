@@ -13,7 +13,7 @@ _MOST_NAMES = 3
 _COMPACT = say("Compact and defragment")
 _THREATS: Mapping[Code, tuple[Text, Text]] = {
     Code.DEFINITION_OUTDATED: (
-        say("The definition is outdated"),
+        say("The configuration is outdated"),
         say("Adopt the running members"),
     ),
     Code.CORRUPT: (
@@ -21,7 +21,7 @@ _THREATS: Mapping[Code, tuple[Text, Text]] = {
         say("Compare the members' hashes"),
     ),
     Code.DIFFERS: (
-        say("A member holds other data than the rest"),
+        say("A member's data differs from the others"),
         say("Replace that member"),
     ),
     Code.DATA_REMOVED: (
@@ -34,10 +34,10 @@ _THREATS: Mapping[Code, tuple[Text, Text]] = {
     ),
     Code.NO_SPACE: (
         say("No writes: the database is full"),
-        say("Free space, then disarm the alarm"),
+        say("Compact and defragment, then disarm the alarm"),
     ),
     Code.OTHER_ID: (
-        say("The members answer with another cluster ID"),
+        say("The members report a different cluster ID"),
         say("Accept the ID if you restored the cluster"),
     ),
     Code.STRANGER: (

@@ -46,11 +46,13 @@ def _odd(names: Sequence[str]) -> Iterator[Concern]:
             code=Code.DIFFERS,
             what=say_count(
                 len(names),
-                "{names} holds other data than most members, and answers with it.",
-                "{names} hold other data than most members, and answer with it.",
+                "The data of {names} differs from the majority, and clients can read "
+                "it.",
+                "The members {names} have data that differs from the majority, and "
+                "clients can read it.",
                 names=", ".join(names),
             ),
-            do=say("Replace it: a new member copies the data from the others."),
+            do=say("Replace the member: a new one copies the data from the others."),
         )
 
 

@@ -109,9 +109,7 @@ def _problems(
     for name in tuple(said):
         is_limit = name in {"memory", "cpus"}
         if not (capabilities.resource_limits if is_limit else capabilities.containers):
-            text = say(
-                "Members that run as processes have no container to set this for."
-            )
+            text = say("This setting applies only to members that run in containers.")
             yield _problem(name, "no_container", text)
             del said[name]
     if memory := said.get("memory"):
@@ -129,7 +127,8 @@ def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
     least = LEAST_MEMORY + db_size // _MIB * _MIB
     if count < least:
         text = say(
-            "Use at least {least} {unit}: etcd needs {base} MB beside its database.",
+            "Use at least {least} {unit}: etcd needs {base} MB in addition to its "
+            "database.",
             least=in_unit(least, least),
             unit=unit(least),
             base=LEAST_MEMORY // _MIB,
@@ -162,11 +161,12 @@ def _label_problems(labels: Mapping[str, str | None]) -> Iterator[Problem]:
     for key, value in labels.items():
         is_plain = key.isprintable() and not {*key} & {*" =\"'"}
         if not (0 < len(key) <= _LONGEST_KEY and is_plain):
-            text = say("“{name}” cannot be the name of a label.", name=key[:60])
+            text = say("“{name}” is not a valid label name.", name=key[:60])
             yield _problem("labels", "label_invalid", text)
         elif is_reserved(key):
             text = say(
-                "“{name}” is a label of the panel's or the engine's own.", name=key[:60]
+                "The label “{name}” is reserved by the panel or the Docker engine.",
+                name=key[:60],
             )
             yield _problem("labels", "label_reserved", text)
         elif value and not (len(value) <= _LONGEST_VALUE and value.isprintable()):
@@ -186,8 +186,8 @@ def _other_image(image: str, version: str) -> Iterator[Problem]:
     names_none = (split_reference(image) or ("", "", ""))[1:] == ("", "")
     if not wrong and not has_release and not names_none:
         text = say(
-            "The tag of the image does not tell its release. It must be etcd "
-            "{version}: from another one, no way may lead back.",
+            "The image tag does not contain a version. The image must contain etcd "
+            "{version}: with another version, rollback may be impossible.",
             version=version,
         )
         yield Problem(

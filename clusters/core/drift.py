@@ -107,8 +107,8 @@ def list_drift(spec: ClusterSpec, heard: Heard, known_id: int) -> ListDrift:
 def _of_list(found: ListDrift) -> Iterator[Text]:
     for stranger in found.strangers:
         yield say(
-            "remove {name} ({id}) from etcd's member list: it is not in the "
-            "cluster's definition.",
+            "remove {name} ({id}) from etcd's member list: it is not in the cluster's "
+            "configuration.",
             name=stranger.name or "?",
             id=as_hex(stranger.id),
         )

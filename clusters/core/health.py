@@ -103,7 +103,7 @@ def _differs(name: str, predicted: int, real: int) -> Text | None:
     if predicted == real:
         return None
     return say(
-        "{name} has the ID {real}, but its peer URL and token give {predicted}",
+        "{name} has the ID {real}, but its peer URL and token predict {predicted}",
         name=name,
         real=as_hex(real),
         predicted=as_hex(predicted),

@@ -15,7 +15,7 @@ def login_concerns(
     asked = [said for said in reports.values() if said.serves and said.wants_login]
     is_refused = any(said.is_login_refused for said in asked)
     if asked and has_login and not is_refused:
-        what = say("Authentication is enabled, and the panel has a login.")
+        what = say("Authentication is enabled, and the panel has etcd credentials.")
         yield Concern(code=Code.LOGGED_IN, what=what, is_threat=False)
     elif asked:
         what, do = _shut_out(is_refused=is_refused, is_lost=is_lost)
@@ -25,21 +25,21 @@ def login_concerns(
 def _shut_out(*, is_refused: bool, is_lost: bool) -> tuple[Text, Text]:
     if is_refused:
         return say(
-            "Authentication is enabled, and etcd refuses the panel's login. The panel "
-            "takes no snapshots until it has the right one."
+            "Authentication is enabled, and etcd rejects the panel's credentials. The "
+            "panel cannot take snapshots until they are corrected."
         ), say(
-            "Set the present login. After a restore, users and passwords are those of "
-            "the snapshot."
+            "Set the current etcd credentials. After a restore, users and passwords "
+            "are those of the snapshot."
         )
     if is_lost:
         return say(
-            "Authentication is enabled, and the panel's login cannot be decrypted: the "
-            "panel's secret key has changed."
+            "Authentication is enabled, and the panel's etcd credentials cannot be "
+            "decrypted: the panel's secret key has changed."
         ), say(
-            "Set the login again, or add the previous key to "
+            "Set the etcd credentials again, or add the previous key to "
             "ETCDPANEL_SECRET_KEY_FALLBACKS."
         )
     return say(
-        "Authentication is enabled. The panel has no credentials, so it uses only what "
-        "members report without login."
-    ), say("Set a login, so that the panel can take snapshots.")
+        "Authentication is enabled. The panel has no etcd credentials, so it shows "
+        "only the status that members report without authentication."
+    ), say("Set etcd credentials so that the panel can take snapshots.")

@@ -58,7 +58,9 @@ def why_lost(spec: ClusterSpec, member: MemberSpec) -> Text:
     See https://etcd.io/docs/v3.6/op-guide/failures/
     """
     if member.waits_to_join:
-        return say("It has left the cluster, and its replacement has not joined yet.")
+        return say(
+            "The member has left the cluster, and its replacement has not joined yet."
+        )
     return say(
         "Its data is missing from {volume} on {host}. The panel does not start it "
         "empty: a member that has forgotten its votes can cause committed writes to "
@@ -84,7 +86,7 @@ def advice_for(cure: Cure, names: str) -> Text:
         )
     if cure == Cure.START_OTHERS:
         return say(
-            "Bring the other members back first, then replace {names}.", names=names
+            "Restart the other members first, then replace {names}.", names=names
         )
     return say(
         "Recover the cluster: too few members have their data to form a quorum. If the "

@@ -52,7 +52,7 @@ def who_listens(voters: Sequence[VoterSeen], ports: Sequence[int]) -> Act:
             ports=", ".join(map(str, ports)),
         ),
         does=say(
-            "Run it on the host {host}. It shows which program listens there.",
+            "Run this on the host {host} to see which program listens on the port.",
             host=first.host,
         ),
         commands=tuple(f"sudo ss -ltnp 'sport = :{port}'" for port in ports),
@@ -66,12 +66,14 @@ def _finish(now: Situation) -> Act:
         return Act(
             offer=Offer.RETRY,
             words=say("Retry the create"),
-            does=say("Creates and starts what is missing."),
+            does=say("Creates and starts the missing resources."),
         )
     return Act(
         offer=Offer.DELETE,
-        words=say("Delete it and create it again"),
-        does=say("The cluster never formed. The next page lists what is removed."),
+        words=say("Delete and recreate the cluster"),
+        does=say(
+            "The cluster never formed. The next page lists the resources to remove."
+        ),
     )
 
 
@@ -92,7 +94,7 @@ def _for_lost_data(now: Situation) -> Act | None:
     return Act(
         offer=Offer.RECOVER,
         words=say("Recover the cluster from {names}", names=", ".join(left)),
-        does=say("Saves what is left, and makes all members anew with it."),
+        does=say("Saves the surviving data and recreates all members from it."),
         member=left[0],
     )
 
@@ -107,7 +109,7 @@ def replace_act(member: str) -> Act:
     return Act(
         offer=Offer.REPLACE,
         words=say("Replace {member}", member=member),
-        does=say("A new member takes its place and copies the data."),
+        does=say("A new member replaces it and copies the data."),
         member=member,
     )
 
@@ -116,7 +118,7 @@ def _start_again(voter: VoterSeen) -> Act:
     return Act(
         offer=Offer.START,
         words=say("Start {member}", member=voter.spec.name),
-        does=say("Somebody stopped it, so the panel leaves it alone."),
+        does=say("A user stopped this member, so the panel does not restart it."),
         member=voter.spec.name,
     )
 
@@ -176,7 +178,7 @@ def _free_disk(now: Situation, voter: VoterSeen) -> Act:
         offer=Offer.TYPE,
         words=say("Free disk space on {host}", host=voter.spec.host),
         does=say(
-            "Run it on the host {host}. It shows what takes up the space.",
+            "Run this on the host {host} to see the disk usage.",
             host=voter.spec.host,
         ),
         commands=("docker system df" if now.spec.capabilities.containers else "df -h",),
@@ -197,9 +199,9 @@ def _wake(now: Situation, voter: VoterSeen) -> Act:
         line = f"pkill -CONT -f {url}"
     return Act(
         offer=Offer.TYPE,
-        words=say("Wake {member}", member=voter.spec.name),
+        words=say("Unfreeze {member}", member=voter.spec.name),
         does=say(
-            "Run it on the host {host}. It lets a frozen member continue.",
+            "Run this on the host {host} to resume the frozen member.",
             host=voter.spec.host,
         ),
         commands=(line,),

@@ -56,9 +56,7 @@ def quorum_problems(ledger: Ledger, *, can_accept: bool) -> Iterator[Problem]:
 
 def _broken(at: Reserve, now: Reserve) -> Text:
     if now.voters == 1:
-        return say(
-            "It is the only member: nobody can read or write while it does not serve."
-        )
+        return say("This is the only member: reads and writes fail while it is down.")
     return say(
         "No quorum: fewer than {needed} of {voters} voters would serve. Writes and "
         "linearizable reads would stop.",
@@ -71,8 +69,7 @@ def size_problems(spec: ClusterSpec, size: int, field: str) -> Iterator[Problem]
     """Whether a cluster can have so many voters."""
     if spec.serves:
         text = say(
-            "{name} is a discovery store, which has one member: its name and its "
-            "volume are the store's.",
+            "{name} is a discovery store, which always has exactly one member.",
             name=spec.name,
         )
         yield _problem(field, "store_has_one_member", text)
@@ -85,7 +82,9 @@ def odd_size_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
     """The same for a resize, whose goal is an odd size."""
     yield from size_problems(spec, size, "size")
     if 1 <= size <= LARGEST_SIZE and size not in SIZES:
-        text = say("Choose 1, 3, 5 or 7 members: an even number survives no more.")
+        text = say(
+            "Choose 1, 3, 5 or 7 members: an even number adds no fault tolerance."
+        )
         yield _problem("size", "size_invalid", text)
     elif size == spec.size:
         text = say("The cluster already has this size ({size}).", size=size)
@@ -153,7 +152,9 @@ def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
     if name and not is_label(name):
         yield _problem("name", "name_invalid", label_rule())
     elif any(member.name == name for member in spec.members):
-        text = say("{cluster} has a member {name}.", cluster=spec.name, name=name)
+        text = say(
+            "{cluster} already has a member named {name}.", cluster=spec.name, name=name
+        )
         yield _problem("name", "name_taken", text)
     elif any(old.member == name for old in spec.old_data):
         text = say(
@@ -165,7 +166,7 @@ def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
 
 def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]:
     if member.role == Role.PROXY:
-        text = say("{name} is a proxy: it is no member.", name=member.name)
+        text = say("{name} is a proxy, not a member.", name=member.name)
         yield _problem("member", "member_is_proxy", text)
     elif spec.size == 1 and member.counts:
         text = say(
@@ -178,10 +179,15 @@ def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]
 def leading_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
     """etcd waits for a leader that does not answer, and writes nothing meanwhile."""
     if member.role != Role.VOTER:
-        text = say("{name} does not vote, so it cannot lead.", name=member.name)
+        text = say(
+            "{name} is not a voting member, so it cannot be the leader.",
+            name=member.name,
+        )
         yield _problem("member", "member_not_voter", text)
     elif member.name not in seen.serving:
-        text = say("{name} is not serving, so it cannot lead.", name=member.name)
+        text = say(
+            "{name} is not serving, so it cannot be the leader.", name=member.name
+        )
         yield _problem("member", "member_down", text)
 
 
@@ -192,7 +198,7 @@ def starting_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
         )
         yield _problem("member", "member_lost", text)
     elif member.name in seen.running and not member.is_stopped:
-        text = say("{name} is running already.", name=member.name)
+        text = say("{name} is already running.", name=member.name)
         yield _problem("member", "member_running", text)
 
 

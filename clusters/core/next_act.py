@@ -26,10 +26,11 @@ def next_act(now: Situation) -> Act | None:
     """One act; None when there is nothing to do, or nothing is known."""
     if now.is_held:
         does = say(
-            "Paused: {title}. Until you decide, no other operation can begin.",
+            "Paused: {title}. No other operation can start until you resume or roll "
+            "back.",
             title=OPERATIONS[now.running].title(now.spec.name),
         )
-        return Act(offer=Offer.WATCH, words=say("Decide how it goes on"), does=does)
+        return Act(offer=Offer.WATCH, words=say("Resume or roll back"), does=does)
     if now.running:
         return Act(offer=Offer.WATCH, words=OPERATIONS[now.running].watch)
     if now.state in _FINE:
@@ -41,7 +42,7 @@ def _remedy(now: Situation) -> Act | None:
     if now.code == Code.DEFINITION_OUTDATED:
         return Act(offer=Offer.ADOPT, words=say("Review the differences"))
     if now.unfinished == "delete":
-        does = say("Removes what is left of the cluster, with its data.")
+        does = say("Removes the cluster's remaining resources and their data.")
         return Act(offer=Offer.RETRY, words=say("Retry the delete"), does=does)
     return _raise_quota(now) or _by_code(now) or act_for_members(now)
 
@@ -96,4 +97,4 @@ def _mending(now: Situation) -> Text:
         return say("Clear the alarm")
     if now.code == Code.CORRUPT:
         return say("Compare the data of the members")
-    return say("Free space in the database")
+    return say("Compact and defragment the database")

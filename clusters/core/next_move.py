@@ -143,7 +143,9 @@ def _rolling_back(
         return _cancelled(now, now.cancelled_by)  # after one member, all others
     if failure is None:
         return Hold() if to == Ended.PAUSED else End(to)
-    advice = say("Fix the cause, then delete the cluster to remove what is left.")
+    advice = say(
+        "Fix the cause, then delete the cluster to remove its remaining resources."
+    )
     if now.rules.way_back:
         advice = now.rules.way_back.stuck
     still = Failed(
@@ -169,7 +171,8 @@ def _cancelled(now: Standing, by: str) -> Move:
     why = say("{who} cancelled it.", who=by)
     if now.rules.rolls_back and (now.is_delete or not now.may_hold_data):
         advice = say(
-            "Everything it had created was removed. Retry starts from the beginning."
+            "All resources that the operation created were removed. A retry starts "
+            "from the beginning."
         )
         return RollBack(
             Ended.CANCELLED, Failed(code="cancelled", why=why, advice=advice)

@@ -58,7 +58,7 @@ def change_problems(
     """Of a change of options, for a database of so many bytes."""
     then = changed(spec.options, changes)
     if then == dict(spec.options) and with_settings(spec, container) == spec:
-        text = say("These are its options already.")
+        text = say("The cluster already has these options.")
         yield Problem(field="options", code="options_unchanged", text=text)
         return
     yield from option_problems(then, Version.parse(spec.version))
@@ -70,8 +70,8 @@ def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:
     quota = options.get(QUOTA) or DEFAULT_QUOTA
     if isinstance(quota, int) and 0 < quota <= db_size:
         text = say(
-            "The database has {size} {unit}: with this quota, etcd would refuse all "
-            "writes. Choose a larger one, or free space first.",
+            "The database size is {size} {unit}: with this quota, etcd would refuse "
+            "all writes. Choose a larger quota, or compact and defragment first.",
             size=in_unit(db_size, db_size),
             unit=unit(db_size),
         )

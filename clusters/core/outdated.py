@@ -144,7 +144,7 @@ def _settings(spec: ClusterSpec) -> dict[str, str]:
 def _changed(what: Text | str, now: str, before: str) -> Text:
     unset = say("not set")
     return say(
-        "{what} is {now} (in the definition: {before}).",
+        "{what} is {now} (in the configuration: {before}).",
         what=what,
         now=now or unset,
         before=before or unset,

@@ -40,7 +40,7 @@ _ROWS = (
     RequestField(
         name="access_key",
         label=say("Access key ID"),
-        help=say("It needs to list, read, write and delete there."),
+        help=say("The key needs list, read, write and delete permissions."),
         longest=200,
         sample="ID",
     ),
@@ -54,8 +54,8 @@ _ROWS = (
         name="passphrase",
         label=say("Passphrase"),
         help=say(
-            "Encrypts the copies. You need it to open them on another panel. It cannot "
-            "be changed. Default: not encrypted."
+            "Encrypts the copies. Required to decrypt them on another panel. Cannot be "
+            "changed. Default: not encrypted."
         ),
         longest=500,
     ),

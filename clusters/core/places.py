@@ -151,7 +151,7 @@ def _bucket_problems(where: PlaceAddress) -> Iterator[Problem]:
         text = say("Use lowercase letters, digits and hyphens, such as eu-central-1.")
         yield _problem("region", "region_invalid", text)
     if where.ca and _PEM not in where.ca:
-        yield _problem("ca", "ca_invalid", say("This is no certificate in PEM."))
+        yield _problem("ca", "ca_invalid", say("This is not a PEM certificate."))
 
 
 def _problem(name: str, code: str, text: Text) -> Problem:

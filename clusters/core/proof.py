@@ -45,15 +45,18 @@ def judged_proof(taken: Manifest) -> Outcome:
     return Failed(
         code="snapshot_differs",
         why=_difference(taken),
-        advice=say("Do not restore it. Take a new one, and compare the members."),
+        advice=say(
+            "Do not restore this snapshot. Take a new one, and compare the members' "
+            "data."
+        ),
     )
 
 
 def _difference(taken: Manifest) -> Text:
     if taken.proof["keys"] == taken.keys:
-        return say("The snapshot holds other values than the cluster did.")
+        return say("The snapshot's values differ from the cluster's at that time.")
     return say(
-        "The snapshot holds {held} keys, and the cluster held {keys} (revision "
+        "The snapshot has {held} keys, but the cluster had {keys} (revision "
         "{revision}).",
         held=taken.proof["keys"],
         keys=taken.keys,
@@ -64,9 +67,9 @@ def _difference(taken: Manifest) -> Text:
 def in_words(taken: Manifest) -> Text:
     """What was compared, so that nobody takes it for more."""
     if not taken.proof:
-        return say("not tested yet")
+        return say("not verified yet")
     if not taken.is_proven:
-        return say("a test restore found other data than the cluster had")
+        return say("verification failed: the data differs from the cluster's")
     if taken.proof["same"]:
-        return say("test restore: the same keys and values as the members had")
-    return say("test restore: the same number of keys")
+        return say("verified: keys and values match the members'")
+    return say("verified: the key count matches")

@@ -25,18 +25,15 @@ def saved(member: str, taken_at: str, keys: int, revision: int) -> Text:
 def missing(count: int | None, seen_at: str) -> Text:
     """How many writes are gone that the panel knew of; None: it cannot tell."""
     if count is None:
-        return say("Writes of the last moment before the loss may be missing.")
+        return say("Writes made just before the failure may be missing.")
     if not count:
         return say(
-            "That is all that the panel knew of at {when} UTC. Only writes after it "
-            "may be missing.",
+            "Includes all writes up to {when} UTC. Later writes may be missing.",
             when=seen_at,
         )
     return say_count(
         count,
-        "{count} write is missing that the panel knew of at {when} UTC, and those "
-        "after it.",
-        "{count} writes are missing that the panel knew of at {when} UTC, and those "
-        "after it.",
+        "{count} write is missing as of {when} UTC, and so are all later writes.",
+        "{count} writes are missing as of {when} UTC, and so are all later writes.",
         when=seen_at,
     )

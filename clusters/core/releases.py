@@ -156,7 +156,7 @@ def _age(version: Version) -> tuple[Advisory, ...]:
                 last=version,
                 text=say(
                     "etcd {line} has received no fixes since {day}. Choose a newer "
-                    "release line.",
+                    "minor version.",
                     line=f"{version.major}.{version.minor}",
                     day=line.end_of_life,
                 ),

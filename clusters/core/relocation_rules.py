@@ -27,7 +27,7 @@ def relocation_problems(asked: Relocation) -> Iterator[Problem]:
 def _nobody_moves(asked: Relocation) -> Iterator[Problem]:
     if asked.hosts:
         text = say(
-            "All hosts of {name} are there, so its members stay where they are.",
+            "All hosts of {name} are reachable, so its members are not moved.",
             name=asked.spec.name,
         )
         yield _problem("nobody_moves", text)
@@ -37,23 +37,23 @@ def _of_the_cluster(asked: Relocation) -> Iterator[Problem]:
     spec = asked.spec
     if spec.serves:
         text = say(
-            "{name} is a discovery store: other clusters know it at its place on "
-            "{hosts}. Create another store.",
+            "{name} is a discovery store: other clusters use its address on {hosts}. "
+            "Create another store.",
             name=spec.name,
             hosts=_gone(asked),
         )
         yield _hopeless("store_host_away", text)
     elif spec.bootstrap == BootstrapMode.DNS_SRV:
         text = say(
-            "The members find one another through DNS, which leads to their places on "
+            "The members discover one another through DNS records that point to "
             "{hosts}. Restore a snapshot as a new cluster instead.",
             hosts=_gone(asked),
         )
         yield _hopeless("places_in_dns", text)
     elif any(m.role == Role.PROXY and m.host in asked.away for m in spec.members):
         text = say(
-            "There are proxies of the cluster on {hosts}, which cannot move. Restore a "
-            "snapshot as a new cluster instead.",
+            "The cluster has proxies on {hosts}, and proxies cannot be moved. Restore "
+            "a snapshot as a new cluster instead.",
             hosts=_gone(asked),
         )
         yield _hopeless("proxy_away", text)
@@ -89,15 +89,15 @@ def _of_the_address(asked: Relocation) -> Iterator[Problem]:
     address = published_at(asked, then)
     if address is None:
         text = say(
-            "The panel reaches all members of a cluster at one address, and {hosts} "
-            "are several machines. Choose hosts of one machine.",
+            "The panel reaches all members of a cluster at one address, but {hosts} "
+            "are different machines. Choose hosts on one machine.",
             hosts=", ".join(then.hosts),
         )
         yield _problem("several_machines", text)
     elif not _is_address(address):
         text = say(
-            "{host} is known by its name, and members are published at an IPv4 "
-            "address. Write that into the address of the host.",
+            "The address of {host} is a hostname, but member ports are published on an "
+            "IPv4 address. Use that IPv4 address in the host's address.",
             host=", ".join(then.hosts),
         )
         yield _problem("address_unknown", text)
@@ -116,14 +116,14 @@ def _is_address(written: str) -> bool:
 def _nowhere(asked: Relocation) -> Text:
     if asked.spec.capabilities.networks and not asked.spec.owns_network:
         return say(
-            "No answer from {hosts}, and the panel knows no other host with the "
-            "network {network}. Name hosts that have it.",
+            "Cannot reach {hosts}, and no other known host has the network {network}. "
+            "Specify hosts that have this network.",
             hosts=_gone(asked),
             network=asked.spec.network,
         )
     return say(
-        "No answer from {hosts}, and there is no other host for the members. Add one "
-        "in the admin site.",
+        "Cannot reach {hosts}, and there is no other host for the members. Add one in "
+        "the admin site.",
         hosts=_gone(asked),
     )
 

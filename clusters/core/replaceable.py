@@ -51,8 +51,8 @@ def replace_problems(
         )
     if not is_lost:
         text = say(
-            "{name} has not lost its data. The panel would set the data aside and "
-            "copy it anew from the other members.",
+            "{name} has not lost its data. The panel would set that data aside and "
+            "copy it again from the other members.",
             name=member.name,
         )
         yield _problem("member_not_lost", text, can_accept=True)

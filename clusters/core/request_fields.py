@@ -94,7 +94,7 @@ _IMAGE = RequestField(
 _MEMORY = RequestField(
     name="memory",
     label=say("Memory limit"),
-    help=say("Of each member, such as 512m or 2g. Default: none."),
+    help=say("Limit per member, such as 512m or 2g. Default: none."),
     longest=20,
     sample="SIZE",
 )
@@ -423,7 +423,7 @@ ACCESS_FIELDS = _table(
     RequestField(
         name="user",
         label=say("User"),
-        help=say("Login of the panel (v3)."),
+        help=say("User name for the panel (v3)."),
         sample="NAME",
     ),
     RequestField(

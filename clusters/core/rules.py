@@ -173,7 +173,8 @@ def version_problems(written: str) -> Iterator[Problem]:
 
 def _unknown_line(version: Version) -> Text:
     return say(
-        "etcd {version} is not a supported release. Newest of each line: {newest}.",
+        "etcd {version} is not a supported version. Newest patch of each minor "
+        "version: {newest}.",
         version=str(version),
         newest=", ".join(str(line.newest) for line in LINES.values()),
     )

@@ -225,15 +225,15 @@ def agreement(taken: Manifest) -> Text:
         return _not_compared(taken)
     others = _names(taken, Copy.OTHER)
     if others:
-        return say("{names} held other data", names=others)
+        return say("{names} had different data", names=others)
     if len(taken.members) == 1 or _names(taken, Copy.UNKNOWN):
         stopped = say("from {name}, after writes had stopped", name=taken.member)
         return say("from the only member") if len(taken.members) == 1 else stopped
     same = sum(copy == Copy.SAME for copy in taken.members.values())
     if same == len(taken.members):
-        return say("the same on all {count} members", count=same)
+        return say("identical on all {count} members", count=same)
     return say(
-        "the same on {same} of {count} members ({names} did not answer)",
+        "identical on {same} of {count} members ({names} did not answer)",
         same=same,
         count=len(taken.members),
         names=_names(taken, Copy.SILENT),

@@ -85,17 +85,17 @@ def _down(now: Version, goal: Version) -> Iterator[Stretch]:
         if below < LOWEST_GOAL or below not in LINES:
             return
         at = goal if below == goal.line else LINES[below].newest
-        back = say("An upgrade leads back.")
+        back = say("By upgrading again.")
         yield Stretch(version=str(at), reason=_one_by_one(), back=back)
 
 
 def _patch(goal: Version) -> Stretch:
-    reason = say("It is a patch of the same minor release.")
+    reason = say("A patch of the same minor version.")
     return Stretch(version=str(goal), reason=reason, back=_always())
 
 
 def _before(newest: Version, following: Line) -> Stretch:
-    reason = say("The newest patch comes before the next minor release.")
+    reason = say("The newest patch comes before the next minor version.")
     if least := _LEAST_BEFORE.get(following):
         reason = say(
             "etcd {next} needs all members on {least} or newer.",
@@ -106,17 +106,17 @@ def _before(newest: Version, following: Line) -> Stretch:
 
 
 def _minor_up(goal: Version, before: Version) -> Stretch:
-    back = say("Until the last member has it. The panel cannot downgrade to 3.4.")
+    back = say("Until the last member is upgraded. The panel cannot downgrade to 3.4.")
     if before.line >= LOWEST_GOAL:
         back = say(
-            "Until the last member has it; afterwards by a downgrade to {line}.",
+            "Until the last member is upgraded; afterwards by a downgrade to {line}.",
             line=_named(before.line),
         )
     return Stretch(version=str(goal), reason=_one_by_one(), back=back)
 
 
 def _one_by_one() -> Text:
-    return say("Only members of adjacent minor releases work together.")
+    return say("Only members of adjacent minor versions work together.")
 
 
 def _always() -> Text:
@@ -171,7 +171,7 @@ def _problems(
 def _of_newer(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Problem]:
     if then < now and then.line != now.line:
         text = say(
-            "etcd {version} is older than {now}. Ask for a downgrade.",
+            "etcd {version} is older than {now}. Request a downgrade instead.",
             version=str(then),
             now=spec.version,
         )
@@ -184,7 +184,7 @@ def _of_newer(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Proble
 def _of_older(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Problem]:
     if then > now:
         text = say(
-            "etcd {version} is newer than {now}. Ask for an upgrade.",
+            "etcd {version} is newer than {now}. Request an upgrade instead.",
             version=str(then),
             now=spec.version,
         )
@@ -210,17 +210,19 @@ def _of_any(
     if any(not p.can_accept for p in wrong) or then is None:
         return
     if str(then) == spec.version and not image and {*running} <= {spec.version}:
-        text = say("All members run etcd {version} already.", version=spec.version)
+        text = say("All members already run etcd {version}.", version=spec.version)
         yield _problem("version_unchanged", text)
         return
     yield from image_problems(image, str(then))
     if any(member.role == Role.LEARNER for member in spec.peers):
-        text = say("A member is still joining. Let it join, or remove it, first.")
+        text = say(
+            "A member is still joining. Wait for it to join, or remove it first."
+        )
         yield Problem(field="members", code="member_joining", text=text)
     if not image and image_of(spec.image, str(then)) is None:
         text = say(
-            "The tag of {image} does not tell its version. Name the image that has "
-            "etcd {version}.",
+            "The tag of {image} does not contain a version. Specify an image with etcd "
+            "{version}.",
             image=spec.image[:100],
             version=str(then),
         )
@@ -235,7 +237,7 @@ def host_release_problems(offers: Iterable[HostOffer], goal: str) -> Iterator[Pr
         if facts is None or goal in facts.versions or facts.pullable:
             continue
         text = say(
-            "{host} has no etcd {version}, but: {names}.",
+            "{host} does not have etcd {version}. Available: {names}.",
             host=offer.name,
             version=goal,
             names=", ".join(facts.versions),
@@ -277,7 +279,7 @@ def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
 
 
 def _skipped(now: Version, then: Version) -> Problem:
-    text = say("No minor release can be skipped. Path: {way}.", way=_listed(now, then))
+    text = say("No minor version can be skipped. Path: {way}.", way=_listed(now, then))
     return _problem("minor_skipped", text)
 
 

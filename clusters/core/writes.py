@@ -87,9 +87,9 @@ def needs_credentials(spec: ClusterSpec, kinds: Collection[str], why: Text) -> F
             why=why,
         ),
         advice=say(
-            "Store the credentials of a root user (etcdpanel set-login {name}), then "
-            "clear the alarms (etcdpanel clear-alarms {name}). After a restore, users "
-            "and passwords are those of the snapshot.",
+            "Set the credentials of a root user (etcdpanel set-credentials {name}), "
+            "then clear the alarms (etcdpanel clear-alarms {name}). After a restore, "
+            "users and passwords are those of the snapshot.",
             name=spec.name,
         ),
     )
@@ -169,8 +169,8 @@ def _full(spec: ClusterSpec, report: MemberReport, *, is_defragmented: bool) -> 
             **sizes,
         ),
         advice=say(
-            "Free space (etcdpanel free-space {name}) or raise the quota ({command}). "
-            "Both clear the alarm.",
+            "Compact and defragment (etcdpanel free-space {name}) or raise the quota "
+            "({command}). Both clear the alarm.",
             name=spec.name,
             command=command,
         ),
@@ -196,6 +196,6 @@ def set_quota_command(name: str, quota: int) -> str:
 def quota_advice(name: str, quota: int) -> Text:
     return say(
         "Raise the quota ({command}), which also clears the alarm. Or delete keys, "
-        "then free space again.",
+        "then compact and defragment again.",
         command=set_quota_command(name, quota),
     )

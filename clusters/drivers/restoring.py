@@ -59,13 +59,13 @@ def login_of_its_time() -> Iterator[None]:
             raise
         raise BackendError(
             say(
-                "The snapshot wants another login than the panel has: it holds the "
-                "users and passwords of its time."
+                "The panel's etcd credentials do not work for this snapshot, which "
+                "contains the users and passwords from when it was taken."
             ),
             code=REFUSED,
             advice=say(
-                "Test a newer snapshot. To test this one, set the login of that time "
-                "first."
+                "Verify a newer snapshot. To verify this one, first set the "
+                "credentials that were valid then."
             ),
         ) from error
 
@@ -73,7 +73,7 @@ def login_of_its_time() -> Iterator[None]:
 def silent_trial() -> BackendError:
     """Half-restored data looks whole to some releases, but takes no write."""
     return BackendError(
-        say("A member that was started on the snapshot does not work."),
+        say("A test member started from the snapshot does not work."),
         code="snapshot_useless",
         advice=say("Do not rely on this snapshot. Take a new one."),
     )

@@ -100,7 +100,9 @@ def free_space(cluster: Cluster, spec: ClusterSpec) -> bool:
         return False
     leader = next((name for name in serving if facts[name].get("is_leader")), "")
     members = in_turns(spec, Seen(running=frozenset(serving), leader=leader))
-    text = say("Space is to be freed every {days} days.", days=days)
+    text = say(
+        "Compaction and defragmentation are scheduled every {days} days.", days=days
+    )
     why = Line(code="free_space_due", text=text)
     return begin(cluster, Kind.FREE_SPACE, {"members": members}, why)
 
@@ -118,7 +120,9 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
     old = [data.volume for data in due if _is_there(data.host)]
     if not old or _was_begun(cluster, Kind.CLEAN_UP, CLEAN_UP_PAUSE):
         return False
-    text = say("Old data was kept for long enough: {names}", names=", ".join(old))
+    text = say(
+        "The retention period of old data has ended: {names}", names=", ".join(old)
+    )
     why = Line(code="clean_up_needed", text=text)
     return begin(cluster, Kind.CLEAN_UP, {"volumes": old}, why)
 

@@ -160,5 +160,7 @@ def _compared(pieces: Iterable[bytes], sha256: str) -> Iterator[bytes]:
         digest.update(piece)
         yield piece
     if sha256 and digest.hexdigest() != sha256:
-        text = say("What came back is not what was copied there.")
+        text = say(
+            "The data read back from the destination differs from the data written."
+        )
         raise BackendError(text, code="copy_altered")

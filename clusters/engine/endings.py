@@ -240,7 +240,9 @@ def _hold(row: Operation, problem: Failed | None) -> Entry:
     changes: dict[str, Any] = failure(problem) if problem else {}
     if row.ending and problem is None and course.latest:
         name = course.latest.member
-        changes["advice"] = say("{name} is as it was before.", name=name).as_json()
+        changes["advice"] = say(
+            "{name} was rolled back to its previous state.", name=name
+        ).as_json()
 
     def rest() -> None:
         row.steps.filter(rollback=True).delete()
@@ -308,14 +310,15 @@ def _way_back(operation: Operation, to: Ended) -> WayBack:
         tools = wiring.tools_for(now)
         if is_past_return(now, planned, tools):
             advice = say(
-                "All members run etcd {version} by now, and none can go back.",
+                "All members already run etcd {version}, so they cannot be rolled "
+                "back.",
                 version=planned.version,
             )
             return WayBack(plan_no_return(planned), planned, advice=advice)
         if may_have_served(operation, planned):
             advice = say(
-                "The restored data stays in place, because clients may have written to "
-                "it. The data that it replaced is kept: see the cluster's snapshots."
+                "The restored data is kept, because clients may have written to it. "
+                "The pre-restore data is also kept: see the cluster's snapshots."
             )
             return WayBack(plan_keep_restored(planned), planned, advice=advice)
         spec = rules.target(now, planned, _stopped(operation))
@@ -325,7 +328,7 @@ def _way_back(operation: Operation, to: Ended) -> WayBack:
         seen = observe(spec, tools)
         return WayBack(rules.planner(spec, seen), spec, pinned(seen))
     if operation.plan is None or not (operation.touched or _may_hold_data(operation)):
-        cause = say("nothing was created; only the definition is removed")
+        cause = say("nothing was created; only the configuration is removed")
         forget = Step(
             kind=StepKind.FORGET_CLUSTER, target=operation.cluster_name, cause=cause
         )

@@ -61,7 +61,8 @@ def turned_back(ending: str, why: Text) -> Line:
 
 def too_late() -> Line:
     text = say(
-        "It can no longer be cancelled, because something has already been removed."
+        "The operation can no longer be cancelled, because it has already removed "
+        "resources."
     )
     return Line(code="too_late_to_cancel", level=Level.WARN, text=text)
 

@@ -215,11 +215,14 @@ def _open(place: Place) -> SnapshotPlace:
         secrets = place.secrets
     except SealBrokenError as error:
         raise BackendError(
-            say("Its keys cannot be decrypted: the panel's secret key has changed."),
+            say(
+                "The destination's keys cannot be decrypted: the panel's secret key "
+                "has changed."
+            ),
             code=error.code,
             advice=say(
                 "Add the previous key to ETCDPANEL_SECRET_KEY_FALLBACKS, or remove "
-                "this place and add it again."
+                "this destination and add it again."
             ),
         ) from error
     files = SnapshotPlace(place.address, secrets, checksums=not place.rejects_checksums)

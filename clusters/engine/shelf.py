@@ -100,7 +100,7 @@ class Shelf:
         away.update(wanted_here=True)
         if all(place.code for place in places):
             return say(
-                "The snapshot is at {place}: {why}",
+                "The snapshot is at the destination {place}: {why}",
                 place=places[0].name,
                 why=Text.from_json(places[0].reason),
             )

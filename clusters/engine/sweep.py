@@ -182,7 +182,10 @@ def _repair_if_needed(cluster: Cluster, seen: ObservedCluster) -> bool:
         return _repair(cluster, why, repairs.ends_of(cluster, spec, seen, names))
     if joining := joining_members(spec, seen):
         names_told = ", ".join(member.name for member in joining)
-        why = say("{names} has joined and does not vote yet.", names=names_told)
+        why = say(
+            "{names} joined as a learner and has not been promoted yet.",
+            names=names_told,
+        )
         return _repair(cluster, why)
     if any(dns_repair_steps(spec, seen)):
         why = say("The name server of {name} stopped.", name=spec.name)

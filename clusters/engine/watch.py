@@ -219,8 +219,8 @@ def _by_whom(row: Member) -> dict[str, Any]:
     """What is said of a member that a person has stopped, instead of how it ended."""
     when = row.stopped_at.strftime("%Y-%m-%d %H:%M") if row.stopped_at else ""
     why = say(
-        "{who} stopped it ({when} UTC). The panel leaves it alone until somebody "
-        "starts it.",
+        "Stopped by {who} ({when} UTC). The panel will not restart the member until a "
+        "user starts it.",
         who=row.stopped_by,
         when=when,
     )

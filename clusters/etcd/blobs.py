@@ -29,7 +29,7 @@ def blob_of(message: bytes) -> bytes:
         at += value
     if at == len(message):
         return b""
-    raise BackendError(say("This is no snapshot of etcd."), code="snapshot_refused")
+    raise BackendError(say("This is not an etcd snapshot."), code="snapshot_refused")
 
 
 def _number(message: bytes, at: int) -> tuple[int, int]:

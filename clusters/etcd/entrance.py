@@ -165,9 +165,9 @@ def _refusal(endpoint: str, error: Any, login: Login) -> BackendError:
         return login_refused(login)
     if OFF in words:
         return BackendError(
-            say("This cluster wants no login: its authentication is off."),
+            say("This cluster needs no credentials: authentication is disabled."),
             code="login_not_wanted",
-            advice=say("Set the login after you have turned it on."),
+            advice=say("Enable authentication first, then set the credentials."),
         )
     if error.code() in {
         grpc.StatusCode.UNAVAILABLE,

@@ -38,11 +38,15 @@ def refusal(words: str, login: Login | None) -> BackendError | None:
 
 def login_needed() -> BackendError:
     return BackendError(
-        say("This cluster wants a login, and the panel has none."),
+        say(
+            "This cluster requires authentication, and the panel has no etcd "
+            "credentials."
+        ),
         code=NEEDED,
         advice=say(
-            "Set the login on the cluster's page or with etcdpanel set-login. Or take "
-            "the snapshot yourself: etcdctl --user root snapshot save FILE"
+            "Set the etcd credentials on the cluster's page or with etcdpanel "
+            "set-credentials. Or take the snapshot yourself: etcdctl --user root "
+            "snapshot save FILE"
         ),
     )
 
@@ -50,7 +54,7 @@ def login_needed() -> BackendError:
 def login_refused(login: Login) -> BackendError:
     return BackendError(
         say(
-            "etcd refuses the login that the panel has for the user {user}.",
+            "etcd rejected the panel's credentials for the user {user}.",
             user=quote(login.user),
         ),
         code=REFUSED,
@@ -61,18 +65,19 @@ def login_refused(login: Login) -> BackendError:
 def login_too_weak(login: Login) -> BackendError:
     return BackendError(
         say(
-            "The user {user} may not do this: it lacks the role root.",
+            "The etcd user {user} lacks the root role, which this action requires.",
             user=quote(login.user),
         ),
         code="login_too_weak",
         advice=say(
-            "Grant it (etcdctl user grant-role {user} root), or set another login.",
+            "Grant the role (etcdctl user grant-role {user} root), or set other "
+            "credentials.",
             user=quote(login.user),
         ),
     )
 
 
 HOW_TO_CHANGE: Text = say(
-    "Set the present one on the cluster's page or with etcdpanel set-login. After a "
-    "restore, users and passwords are those of the snapshot."
+    "Set the current credentials on the cluster's page or with etcdpanel "
+    "set-credentials. After a restore, users and passwords are those of the snapshot."
 )

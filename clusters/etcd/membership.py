@@ -164,9 +164,9 @@ def _refusal(code: str, details: str) -> BackendError:
     if any(known in details for known in _CHANGING):
         return BackendError(words, code="members_changing")
     if code in {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}:
-        text = say("etcd does not change its members now: {why}", why=words)
+        text = say("etcd cannot change its membership right now: {why}", why=words)
         return Unavailable(text, code="members_unavailable")
     return BackendError(
-        say("etcd refused to change its members: {why}", why=words),
+        say("etcd rejected the membership change: {why}", why=words),
         code="members_refused",
     )

@@ -65,7 +65,7 @@ def _checked(answer: dict[str, Any]) -> dict[str, Any]:
 
 def _unreachable(why: str, code: str = "engine_unreachable") -> Unavailable:
     return Unavailable(
-        say("The pretended engine does not answer: {why}.", why=quote(why)),
+        say("The fake engine does not answer: {why}.", why=quote(why)),
         code=code,
         advice=say("Start it again."),
     )

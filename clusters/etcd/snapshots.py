@@ -133,10 +133,10 @@ class EtcdSnapshots:
             return shut
         name = self._endpoint
         if error.code().name == "CANCELLED":
-            text = say("{name} sent nothing more.", name=name)
+            text = say("{name} stopped sending data.", name=name)
             return Unavailable(text, code="member_silent")
         if error.code().name in {"UNAVAILABLE", "DEADLINE_EXCEEDED"}:
-            text = say("{name} does not answer any more.", name=name)
+            text = say("{name} stopped responding.", name=name)
             return Unavailable(text, code="member_down")
         text = say("etcd refused: {why}", why=quote(words))
         if any(known in words for known in _MOVED):

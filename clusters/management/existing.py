@@ -23,7 +23,7 @@ class OperationCommand(StartingCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
             "operation",
-            help=_("its ID, the first characters of it, or the name of its cluster"),
+            help=_("operation ID, ID prefix, or cluster name"),
         )
         super().add_arguments(parser)
 

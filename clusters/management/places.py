@@ -43,7 +43,8 @@ def _place(place: PlaceRow) -> tuple[str, ...]:
 
 def disk_warnings(places: Sequence[PlaceRow]) -> list[str]:
     words = _(
-        "It is on the panel's own disk: one disk failure loses snapshots and copies."
+        "The destination is on the panel's own disk: one disk failure loses both "
+        "snapshots and copies."
     )
     return [f"{place.name}: {words}" for place in places if place.on_panel_disk]
 

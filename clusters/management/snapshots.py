@@ -14,10 +14,7 @@ from clusters.queries import SnapshotRow
 def add_snapshot_argument(parser: CommandParser) -> None:
     parser.add_argument(
         "snapshot",
-        help=_(
-            "its ID, the first characters of it, or the name of a cluster for its "
-            "newest one"
-        ),
+        help=_("snapshot ID, ID prefix, or cluster name (for its newest snapshot)"),
     )
 
 

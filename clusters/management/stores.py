@@ -21,7 +21,7 @@ def store_table(stores: Sequence[StoreRow]) -> list[str]:
         _("VERSION"),
         _("MEMBER URL"),
         _("PANEL URL"),
-        _("FRESH TOKENS"),
+        _("UNUSED TOKENS"),
     )
     return table([headings, *map(_store, stores)])
 

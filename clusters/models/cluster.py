@@ -75,19 +75,19 @@ class Cluster(models.Model):
         _("replace lost members after (minutes)"),
         null=True,
         blank=True,
-        help_text=_("Empty: only when somebody asks for it."),
+        help_text=_("Empty: only on request."),
     )
     free_space_days = models.PositiveSmallIntegerField(
-        _("free space in the database every (days)"),
+        _("compact and defragment every (days)"),
         null=True,
         blank=True,
-        help_text=_("Empty: only when somebody asks for it."),
+        help_text=_("Empty: only on request."),
     )
     hands_off = models.BooleanField(
         _("automatic repair paused"),
         default=False,
         help_text=_(
-            "The panel only watches this cluster: it restarts and repairs nothing."
+            "The panel only monitors this cluster: it restarts and repairs nothing."
         ),
     )
     created_by = models.ForeignKey(

@@ -14,12 +14,12 @@ class LoginLostError(BackendError):
     def __init__(self) -> None:
         super().__init__(
             say(
-                "The panel's login to this cluster cannot be decrypted: the panel's "
-                "secret key has changed."
+                "The panel's etcd credentials for this cluster cannot be decrypted: "
+                "the panel's secret key has changed."
             ),
             code="secret_key_lost",
             advice=say(
-                "Set the login again, or add the previous key to "
+                "Set the etcd credentials again, or add the previous key to "
                 "ETCDPANEL_SECRET_KEY_FALLBACKS."
             ),
         )

@@ -69,7 +69,7 @@ class DiscoveryToken(models.Model):
     )
     created_at = models.DateTimeField(_("created"), default=timezone.now)
     expires_at = models.DateTimeField(_("expires"), null=True)
-    seen_at = models.DateTimeField(_("seen"), null=True)
+    seen_at = models.DateTimeField(_("last checked"), null=True)
 
     class Meta:
         ordering: ClassVar = ["-created_at"]

@@ -20,7 +20,7 @@ class TrialState(models.TextChoices):
     """The life of a trial."""
 
     ASKED = "asked", _("requested")
-    KEPT = "kept", _("kept")
+    KEPT = "kept", _("saved")
     REFUSED = "refused", _("refused")
 
 
@@ -38,8 +38,8 @@ class LoginTrial(models.Model):
 
     class Meta:
         ordering: ClassVar = ["created_at"]
-        verbose_name = _("login on trial")
-        verbose_name_plural = _("logins on trial")
+        verbose_name = _("credentials test")
+        verbose_name_plural = _("credentials tests")
 
     def __str__(self) -> str:
         return f"{self.id}: {self.state}"

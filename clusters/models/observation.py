@@ -52,7 +52,7 @@ class Observation(models.Model):
     status = models.CharField(_("status"), max_length=20)
     facts = models.JSONField(default=dict)
     since = models.DateTimeField(_("since"), default=timezone.now)
-    seen_at = models.DateTimeField(_("seen"), default=timezone.now)
+    seen_at = models.DateTimeField(_("last checked"), default=timezone.now)
 
     class Meta:
         verbose_name = _("observation")

@@ -52,8 +52,8 @@ class Place(models.Model):
 
     class Meta:
         ordering: ClassVar = ["name"]
-        verbose_name = _("place for snapshots")
-        verbose_name_plural = _("places for snapshots")
+        verbose_name = _("backup destination")
+        verbose_name_plural = _("backup destinations")
 
     def __str__(self) -> str:
         return self.name

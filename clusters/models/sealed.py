@@ -25,8 +25,8 @@ class SealBrokenError(BackendError):
     def __init__(self) -> None:
         super().__init__(
             say(
-                "The login and certificates of this store cannot be decrypted: the "
-                "panel's secret key has changed."
+                "The credentials and certificates of this store cannot be decrypted: "
+                "the panel's secret key has changed."
             ),
             code="secret_key_lost",
             advice=say(

@@ -35,7 +35,7 @@ class Snapshot(models.Model):
     size = models.BigIntegerField(_("size"))
     manifest = models.JSONField(_("manifest"))
     pinned = models.BooleanField(_("pinned"), default=False)
-    proven_at = models.DateTimeField(_("proven"), null=True)
+    proven_at = models.DateTimeField(_("verified"), null=True)
     deleted_at = models.DateTimeField(null=True, editable=False)
     is_settled = models.BooleanField(default=True, editable=False)
     # Its files are in the panel's folder, and not only at another place.

@@ -19,7 +19,10 @@ def find_operation(written: str) -> uuid.UUID:
     found = _beginning_with(written.lower())
     if len(found) > 1:
         raise _refusal(
-            say("Several operations begin with {id}. Give more of it.", id=written)
+            say(
+                "Several operation IDs begin with {id}. Enter more characters.",
+                id=written,
+            )
         )
     if not found:
         named = Operation.objects.filter(cluster_name=written)
@@ -44,7 +47,9 @@ def find_snapshot(written: str, *, by_cluster: bool = True) -> uuid.UUID:
         return found[0]
     text = say("There is no snapshot {id}.", id=written)
     if found:
-        text = say("Several snapshots begin with {id}. Give more of it.", id=written)
+        text = say(
+            "Several snapshot IDs begin with {id}. Enter more characters.", id=written
+        )
     problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
     raise SpecError([problem])
 

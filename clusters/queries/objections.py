@@ -123,7 +123,7 @@ def _new_release(asked: Question, goal: str) -> Iterator[Problem]:
     down = [m.name for m in asked.spec.peers if m.name not in asked.seen.serving]
     if down:
         text = say(
-            "{names} must serve first: the members change to another release together.",
+            "{names} must serve first: a version change needs all members.",
             names=", ".join(down),
         )
         yield Problem(field="members", code="other_member_down", text=text)
@@ -136,13 +136,13 @@ def _aligning(asked: Question) -> Iterator[Problem]:
     """What runs elsewhere can stay in the list, but not come under the panel."""
     strangers, missing = asked.by_hand["strangers"], asked.by_hand["missing"]
     if not strangers and not missing:
-        text = say("etcd's member list and the definition agree.")
+        text = say("etcd's member list matches the configuration.")
         yield Problem(field="members", code="nothing_to_align", text=text)
     elif asked.wish.keeps and not missing and not adoptable(asked):
         names = ", ".join(stranger["name"] or stranger["url"] for stranger in strangers)
         text = say(
-            "{names} runs where the panel cannot start or stop it, so it cannot be in "
-            "the definition. Remove it, or leave it as it is.",
+            "The panel cannot start or stop {names}, so it cannot be added to the "
+            "configuration. Remove the member, or leave it as it is.",
             names=names,
         )
         yield Problem(field="members", code="member_elsewhere", text=text)

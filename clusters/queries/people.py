@@ -17,16 +17,19 @@ from clusters.models.roles import UserRole, role_of
 
 ROLES: Mapping[str, tuple[Promise, Promise]] = {
     UserRole.LOOK: (
-        _("May look"),
-        _("Sees everything but secrets, runs checks and previews, changes nothing."),
+        _("Viewer"),
+        _(
+            "Can view everything except secrets, and run checks and previews. Cannot "
+            "make changes."
+        ),
     ),
     UserRole.CHANGE: (
-        _("May change"),
-        _("Creates, changes and deletes clusters and discovery stores."),
+        _("Operator"),
+        _("Can create, change and delete clusters and discovery stores."),
     ),
     UserRole.SUPERUSER: (
-        _("Superuser"),
-        _("Does everything, and manages users."),
+        _("Admin"),
+        _("Has all permissions and manages users."),
     ),
 }
 

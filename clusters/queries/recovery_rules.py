@@ -56,7 +56,7 @@ def recovery_problems(
     """`kept` is the snapshot that it would begin with, where nothing else is left."""
     name = cluster.name
     if left.serving >= left.needed:
-        text = say("{name} has a quorum. Replace the members that are lost.", name=name)
+        text = say("{name} has a quorum. Replace the lost members.", name=name)
         yield Problem(field="name", code="has_quorum", text=text)
         return
     if not left.has_data and kept is None:
@@ -75,10 +75,10 @@ def recovery_problems(
 
 def _nothing(name: str, asked: Relocation) -> Text:
     if not asked.away:
-        return say("No member of {name} has data any more.", name=name)
+        return say("No member of {name} has any data left.", name=name)
     return say(
-        "Nothing can be had of {name}: no answer from {hosts}, and there is no "
-        "snapshot. Its data comes back with the host alone.",
+        "No data of {name} is available: cannot reach {hosts}, and there is no "
+        "snapshot. The data can be recovered only if the host returns.",
         name=name,
         hosts=", ".join(sorted(asked.away)),
     )
@@ -86,9 +86,8 @@ def _nothing(name: str, asked: Relocation) -> Text:
 
 def _from_snapshot(name: str, kept: Snapshot) -> Problem:
     text = say(
-        "No member of {name} has data that can be reached. It would begin with its "
-        "newest snapshot, of {when} UTC ({keys} keys). What was written since is not "
-        "in it.",
+        "No member of {name} has reachable data. Recovery would use the newest "
+        "snapshot, from {when} UTC ({keys} keys), which lacks all later writes.",
         name=name,
         when=kept.taken_at.strftime("%Y-%m-%d %H:%M"),
         keys=f"{Manifest.from_json(kept.manifest).keys:,}",

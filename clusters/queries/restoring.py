@@ -23,12 +23,12 @@ def cluster_of(row: Snapshot) -> Cluster:
         text = say("The cluster {name} no longer exists.", name=row.cluster_name)
         if Cluster.objects.filter(name=row.cluster_name).exists():
             text = say(
-                "This snapshot is of an earlier cluster named {name}.",
+                "This snapshot belongs to an earlier cluster named {name}.",
                 name=row.cluster_name,
             )
         if row.manifest.get("uploaded"):
             text = say(
-                "This snapshot was uploaded, and is of no cluster of this panel."
+                "This snapshot was uploaded and belongs to no cluster of this panel."
             )
         advice = say("Restore the snapshot as a new cluster.")
         raise NotFoundError(text, code="cluster_gone", advice=advice)
@@ -42,7 +42,7 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
     if 0 < quota <= taken.size:
         text = say(
-            "The snapshot has {size} {unit}, and the quota of {name} is {quota} "
+            "The snapshot size is {size} {unit}, and the quota of {name} is {quota} "
             "{unit}. The restored cluster refuses writes until you raise the quota or "
             "free space.",
             size=in_unit(taken.size, taken.size),
@@ -68,13 +68,15 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
 def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
     """Why a cluster cannot take data that this etcd version wrote."""
     if any(member.role == Role.LEARNER for member in spec.peers):
-        text = say("A member is still joining. Let it join, or remove it, first.")
+        text = say(
+            "A member is still joining. Wait for it to join, or remove it first."
+        )
         yield Problem(field="snapshot", code="member_joining", text=text)
     now, then = Version.parse(spec.version), Version.parse(data_version)
     if now and then and then.line > now.line:
         text = say(
-            "The snapshot is of etcd {then}. {name} has {now}, which cannot read it. "
-            "Upgrade {name} first, or restore the snapshot as a new cluster.",
+            "The snapshot is from etcd {then}. {name} runs {now}, which cannot read "
+            "it. Upgrade {name} first, or restore the snapshot as a new cluster.",
             then=data_version,
             name=spec.name,
             now=spec.version,
@@ -88,8 +90,8 @@ def away_problems(cluster: Cluster) -> Iterator[Problem]:
     away = rows.exclude(observation__status="usable").order_by("name").distinct()
     if names := ", ".join(away.values_list("name", flat=True)):
         text = say(
-            "No answer from {hosts}, where members are to get this data. Try again "
-            "when there is one. Without it, restore a snapshot as a new cluster.",
+            "Cannot reach {hosts}, where members need this data. Try again when the "
+            "host is reachable, or restore a snapshot as a new cluster.",
             hosts=names,
         )
         yield Problem(field="snapshot", code="host_away", text=text)

@@ -69,7 +69,7 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
 def find_place(name: str) -> Place:
     place = Place.objects.filter(name=name[:100]).first()
     if place is None:
-        text = say("There is no place named {name}.", name=name[:60])
+        text = say("There is no backup destination named {name}.", name=name[:60])
         raise NotFoundError(text, code="no_such_place")
     return place
 
@@ -77,7 +77,7 @@ def find_place(name: str) -> Place:
 def name_taken(name: str) -> tuple[Problem, ...]:
     if not Place.objects.filter(name=name).exists():
         return ()
-    text = say("A place named {name} already exists.", name=name)
+    text = say("A backup destination named {name} already exists.", name=name)
     return (Problem(field="name", code="name_taken", text=text),)
 
 

@@ -235,7 +235,7 @@ def _row(
     proof = in_words(taken)
     if failed and not taken.proof:
         why = Text.from_json(failed.explanation)
-        proof = say("test restore failed: {why}", why=why)
+        proof = say("verification failed: {why}", why=why)
     return SnapshotRow(
         id=str(row.pk),
         cluster=row.cluster_name,

@@ -80,7 +80,7 @@ def undo_problems(name: str) -> Iterator[Problem]:
         text = say("{name} was not restored.", name=name)
         yield Problem(field="name", code="nothing_to_undo", text=text)
     elif earlier is None:
-        text = say("The data that {name} had before is removed.", name=name)
+        text = say("The pre-restore data of {name} has been removed.", name=name)
         yield Problem(field="name", code="old_data_gone", text=text)
     elif earlier.snapshot is None:
         yield from restore_problems(cluster.to_spec(), earlier.spec.version)

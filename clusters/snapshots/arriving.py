@@ -200,8 +200,8 @@ class Arrival:
 def _too_large(room: int) -> SpecError:
     room = max(room, 0)
     text = say(
-        "The snapshots that are kept leave {room} {unit}, and this file needs more. "
-        "Delete snapshots, or raise ETCDPANEL_SNAPSHOTS_GB.",
+        "Retained snapshots leave only {room} {unit}, and this file needs more. Delete "
+        "snapshots, or raise ETCDPANEL_SNAPSHOTS_GB.",
         room=in_unit(room, room),
         unit=unit(room),
     )

@@ -195,9 +195,7 @@ def _write(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
         file.flush()
         os.fsync(file.fileno())
     if not checksum.is_right:
-        text = say(
-            "What arrived is not what the member has sent: its checksum is wrong."
-        )
+        text = say("The received snapshot is corrupt: its checksum does not match.")
         raise Unavailable(text, code="snapshot_damaged")
     return size, checksum.of_all
 

@@ -78,7 +78,7 @@ def _told(words: str) -> BackendError:
         text = say("The server answered with an error: {what}.", what=what)
         lacks = number == "501" or (number == "400" and _UNKNOWN_HEADER.search(words))
         return Unavailable(text, code=UNSUPPORTED if lacks else "place_failed")
-    text = say("It does not answer: {why}", why=quote(_cause(words), 200))
+    text = say("The server does not answer: {why}", why=quote(_cause(words), 200))
     return Unavailable(text, code="place_silent")
 
 

@@ -91,9 +91,14 @@ class SnapshotPlace:
         mark = self._read_small(_MARK)
         if mark is None and (is_known or self._identity):
             raise BackendError(
-                say("It is empty. The panel has written there before."),
+                say(
+                    "The destination is empty, although the panel has written to it "
+                    "before."
+                ),
                 code="place_empty",
-                advice=say("Mount its disk, or remove the place and add it again."),
+                advice=say(
+                    "Mount its disk, or remove the destination and add it again."
+                ),
             )
         if mark is None:
             self._listed()  # a wrong address fails here, before anything is written
@@ -107,9 +112,12 @@ class SnapshotPlace:
             self._identity = self._unlocked(passphrase)
         if (passphrase or self._identity) and not is_sealed:
             raise BackendError(
-                say("The copies there are not encrypted."),
+                say("The copies at this destination are not encrypted."),
                 code="place_open",
-                advice=say("Add it without a passphrase, or choose another folder."),
+                advice=say(
+                    "Add the destination without a passphrase, or choose another "
+                    "folder."
+                ),
             )
         return self._identity if is_sealed else ""
 
@@ -184,7 +192,7 @@ class SnapshotPlace:
             try:
                 found = obstore.get(self._store, f"{key}{self._ending(_DATA)}")
             except (refusals.NotFoundError, FileNotFoundError) as error:
-                text = say("The copy {name} is no longer there.", name=key)
+                text = say("The copy {name} no longer exists.", name=key)
                 raise BackendError(text, code="copy_missing") from error
         stream = _told(map(bytes, found.stream(min_chunk_size=_READ_BYTES)))
         return opened(stream, self._identity) if self._identity else stream
@@ -229,13 +237,18 @@ class SnapshotPlace:
     def _unlocked(self, passphrase: str) -> str:
         if not passphrase:
             raise BackendError(
-                say("The copies there are encrypted."),
+                say("The copies at this destination are encrypted."),
                 code="passphrase_missing",
-                advice=say("Remove this place and add it again with its passphrase."),
+                advice=say(
+                    "Remove this destination and add it again with its passphrase."
+                ),
             )
         locked = self._read_small(_KEY)
         if locked is None:
-            text = say("The key of the copies ({file}) is not there.", file=_KEY)
+            text = say(
+                "The encryption key file ({file}) is missing from the destination.",
+                file=_KEY,
+            )
             raise BackendError(text, code="place_key_missing")
         return unlock_identity(locked, passphrase)
 
@@ -289,7 +302,9 @@ def _is_sealed(mark: bytes) -> bool:
             return bool(said["encrypted"])
     except (ValueError, KeyError, TypeError):
         pass
-    text = say("What lies there was not written by this version of the panel.")
+    text = say(
+        "The destination's contents were not written by this version of the panel."
+    )
     raise BackendError(text, code="place_unknown")
 
 

@@ -46,9 +46,11 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
                 ),
             ) from error
         raise BackendError(
-            say("The passphrase does not open the copies there."),
+            say("The passphrase does not decrypt the copies at this destination."),
             code="passphrase_wrong",
-            advice=say("Remove this place and add it again with the right one."),
+            advice=say(
+                "Remove this destination and add it again with the correct passphrase."
+            ),
         ) from error
 
 
@@ -69,7 +71,10 @@ def opened(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
         )
     except (pyrage.DecryptError, OSError) as error:
         raise BackendError(
-            say("A copy cannot be opened: it is damaged, or of another key."),
+            say(
+                "A copy cannot be decrypted: it is damaged or was encrypted with "
+                "another key."
+            ),
             code="copy_damaged",
         ) from error
 

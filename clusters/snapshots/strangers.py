@@ -52,13 +52,15 @@ def wrong_beginning(first: bytes) -> SpecError | None:
         return unsupported(packing) if packing in _UNSUPPORTED.values() else None
     if first.lstrip()[:1] == b"{":
         text = say(
-            "This describes a snapshot, but has none of its data. Upload the .db file "
-            "beside it."
+            "This file is a snapshot manifest and contains no data. Upload the .db "
+            "file next to it."
         )
         return refuse("file_describes", text)
     if len(first) >= HEAD_BYTES and read_meta(first):
         return None
-    text = say("This is no snapshot of etcd. Make one with: etcdctl snapshot save FILE")
+    text = say(
+        "This is not an etcd snapshot. Create one with: etcdctl snapshot save FILE"
+    )
     return refuse("no_snapshot", text)
 
 
@@ -69,7 +71,7 @@ def wrong_end(path: Path) -> SpecError:
     whole = meta.size + TRAILER_BYTES if meta else 0
     if meta is None or size < meta.size or meta.size < size < whole:
         text = say(
-            "The file is cut short: {there} of {whole} bytes are there. Copy it again.",
+            "The file is truncated: it has {there} of {whole} bytes. Copy it again.",
             there=f"{size:,}",
             whole=f"{whole:,}",
         )

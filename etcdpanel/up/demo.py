@@ -125,7 +125,7 @@ def create(rest: Rest) -> None:
             say(f"It failed on {host['name']}: {error}")
         else:
             return
-    raise LaunchError("No host can run etcd; the lines above say what to do.")
+    raise LaunchError("No host can run etcd; see the messages above.")
 
 
 def create_on(rest: Rest, host: Json) -> None:

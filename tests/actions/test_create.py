@@ -143,7 +143,7 @@ def test_a_name_whose_cluster_is_just_being_made_is_a_conflict(create, bob, runn
     assert error.code == "operation_running"
     when = first.created_at.strftime("%H:%M:%S")
     assert str(error) == (f"ann started create of a at {when} UTC; 1 of 2 steps done.")
-    assert str(error.advice) == "Wait until it ends, or cancel it."
+    assert str(error.advice) == "Wait for that operation to finish, or cancel it."
     assert error.extra == {
         "operation": str(first.pk),
         "kind": "create",

@@ -57,7 +57,7 @@ def test_who_comes_second_learns_who_does_what_and_how_far_it_is(create, delete,
         "steps_total": 3,
         "created_at": since.isoformat(),
     }
-    assert str(error.value.advice) == "Wait until it ends, or cancel it."
+    assert str(error.value.advice) == "Wait for that operation to finish, or cancel it."
 
 
 # A delete while something runs

@@ -77,7 +77,7 @@ def test_a_line_of_etcd_that_nobody_knows_yet_is_refused(upload):
     newer = sealed(database().replace(b"3.7.0", b"3.9.0"))
     with pytest.raises(SpecError) as refused:
         upload(newer)
-    assert "is of etcd 3.9.0, and this panel knows" in str(refused.value.text)
+    assert "is from etcd 3.9.0, but this panel supports" in str(refused.value.text)
     assert not Snapshot.objects.exists()
 
 

@@ -70,7 +70,7 @@ def test_every_advanced_field_reaches_the_definition(send):
         ("name", "Bad_Name", "Begin with a letter"),
         ("name", "new", "reserved"),
         ("size", "9", "Choose 1, 3, 5 or 7"),
-        ("version", "3.9.9", "not a supported release"),
+        ("version", "3.9.9", "not a supported version"),
         ("member_names", "x,x,y", "Member names must be unique"),
         ("client_ports", "1,2", "Ports: 2, members: 3"),
         ("client_ports", "a,b,c", "is not a port"),

@@ -141,4 +141,4 @@ def test_what_runs_is_paused_and_resumed(root, ask):
         operation.refresh_from_db()
         assert operation.pause_actor == by
     page = root.act(OPERATIONS, "take_back", operation, follow=True)
-    assert "It is not paused" in page.told[0][1]
+    assert "The operation is not paused" in page.told[0][1]

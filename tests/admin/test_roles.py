@@ -117,25 +117,25 @@ def test_a_new_user_may_change_as_ever(root):
     assert not only_looks(User.objects.get(username="new"))
     root.post(reverse("admin:auth_user_add"), username="eye", only_looks="on", **words)
     assert only_looks(User.objects.get(username="eye"))
-    assert "May look" in root.get(LIST).text
+    assert "Viewer" in root.get(LIST).text
 
 
 def test_a_superuser_can_not_be_restricted(root, ann):
     page, found = saved(root, ann, is_superuser="on", only_looks="on")
-    assert page.error_at("only_looks") == "A superuser may do everything."
+    assert page.error_at("only_looks") == "Admins have all permissions."
     assert not found.is_superuser
 
 
 @pytest.mark.parametrize("name", ["is_active", "is_superuser"])
 def test_the_last_superuser_can_not_be_locked_out(root, name):
     page, found = saved(root, root.user, **{name: None})
-    assert "the last superuser" in page.error_at(name)
+    assert "the last admin" in page.error_at(name)
     assert getattr(found, name)
 
 
 def test_the_last_superuser_can_not_be_deleted(root):
     path = reverse("admin:auth_user_delete", args=[root.user.pk])
-    assert "the last superuser who can log in" in root.post(path, post="yes").text
+    assert "the last admin who can log in" in root.post(path, post="yes").text
     root.act(LIST, "delete_selected", root.user, post="yes")
     assert User.objects.filter(pk=root.user.pk).exists()
 

@@ -27,7 +27,7 @@ def test_they_are_pinned_and_deleted(root, kept):
     assert Snapshot.objects.get().pinned
     root.act(LIST, "unpin", kept)
     assert not Snapshot.objects.get().pinned
-    assert "is deleted." in root.act(LIST, "remove", kept, follow=True).text
+    assert "was deleted." in root.act(LIST, "remove", kept, follow=True).text
     assert Snapshot.objects.get().deleted_at
 
 

@@ -42,7 +42,7 @@ def test_it_is_paused_and_resumed_and_twice_is_the_same(api, log):
     assert (found["state"], found["is_pausing"]) == ("running", False)
     assert found["paused_at"]
     assert found["paused_by"]
-    assert found["how_far"] == "Members with the new release: 1 of 2."
+    assert found["how_far"] == "Members on the new version: 1 of 2."
     assert (found["latest_member"], found["can_resume"]) == ("etcd1", True)
     for _ in range(2):
         assert api.post(f"{log.path}/resume/").status_code == 202
@@ -76,7 +76,7 @@ def test_a_create_cannot_be_paused_and_says_why(api, create):
     log = create("shop")
     answer = api.post(f"{log.path}/pause/")
     assert (answer.status_code, answer.json()["code"]) == (409, "cannot_pause")
-    assert "one member after the other" in answer.json()["detail"]
+    assert "Only rolling operations" in answer.json()["detail"]
     assert not api.found(f"{log.path}/")["can_pause"]
 
 

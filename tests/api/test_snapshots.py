@@ -61,7 +61,7 @@ def test_who_may_only_look_gets_no_data(api, home, user):
     Restriction.objects.create(user=user)
     answer = api.get(f"/snapshots/{row.pk}/file/")
     assert (answer.status_code, answer.json()["code"]) == (403, "only_looks")
-    assert "all data" in answer.json()["detail"]
+    assert "all of a cluster's data" in answer.json()["detail"]
 
 
 def test_pinned_and_deleted(api, home):

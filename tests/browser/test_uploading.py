@@ -61,7 +61,7 @@ def test_a_large_file_of_another_kind_is_refused_at_once(tab, tmp_path):
         file.truncate(4 << 30)
     page = tab.open(PATH)
     send(page, other)
-    expect(page.locator("#notes-file")).to_contain_text("This is no snapshot of etcd.")
+    expect(page.locator("#notes-file")).to_contain_text("This is not an etcd snapshot.")
     expect(page.get_by_role("button", name="Upload")).to_be_enabled()
 
 

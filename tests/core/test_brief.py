@@ -74,7 +74,7 @@ def test_many_members_are_counted():
 def test_a_threat_comes_before_a_member_that_is_down():
     assert words([STARTED, STARTED, STOPPED], 2, concern(Code.NO_SPACE)) == (
         "No writes: the database is full; etcd3 stopped",
-        "Free space, then disarm the alarm",
+        "Compact and defragment, then disarm the alarm",
     )
 
 

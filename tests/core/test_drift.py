@@ -103,7 +103,7 @@ def test_a_member_that_somebody_added_to_etcd_is_named(spec):
     assert lines(spec, said=said) == [
         (
             "remove new (abc) from etcd's member list: it is not in the cluster's "
-            "definition."
+            "configuration."
         )
     ]
 

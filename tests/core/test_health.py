@@ -71,7 +71,7 @@ def test_another_member_id_than_predicted_is_a_failure_with_evidence():
     assert isinstance(outcome, Failed)
     assert outcome.code == "identity_mismatch"
     assert str(outcome.why) == (
-        "etcd2 has the ID abc, but its peer URL and token give d282ac2ce600c1ce"
+        "etcd2 has the ID abc, but its peer URL and token predict d282ac2ce600c1ce"
     )
     assert "Another etcd answers on these ports" in str(outcome.advice)
     assert outcome.evidence == (outcome.why,)

@@ -30,10 +30,10 @@ def test_a_panel_with_a_login_has_nothing_against_the_cluster(is_let_in):
 @pytest.mark.parametrize(
     ("said", "what", "do"),
     [
-        ({}, "has no credentials", "Set a login"),
+        ({}, "has no etcd credentials", "Set etcd credentials"),
         (
             {"has_login": True, "is_login_refused": True},
-            "refuses the panel's login",
+            "rejects the panel's credentials",
             "of the snapshot",
         ),
         ({"is_lost": True}, "secret key has changed", "SECRET_KEY_FALLBACKS"),

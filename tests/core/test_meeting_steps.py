@@ -28,7 +28,7 @@ V3 = StoreOffer(
     name="three", protocol="v3", panel_url="http://s:1", member_url="http://s:1"
 )
 FIRST = "everything is checked before the first change"
-FIND = "members find one another there"
+FIND = "members discover one another there"
 REGISTER = "members register with this token, which only this cluster uses"
 DIAL = "members connect to the store by its name"
 ALL = "every member must register (1 in total)"
@@ -57,9 +57,9 @@ def lines(plan):
 
 def member(name="etcd1"):
     return [
-        f"create_volume {name}@docker: it stores the member's data",
-        f"create_member {name}@docker: does not exist yet",
-        f"start_member {name}@docker: not started",
+        f"create_volume {name}@docker: stores the member's data",
+        f"create_member {name}@docker: needs to be created",
+        f"start_member {name}@docker: needs to be started",
     ]
 
 
@@ -117,7 +117,7 @@ def test_a_managed_zone_has_its_name_server_first():
         f"check_discovery ex.test: {FIND}",
         "pull_image dns@docker: docker does not have the name server's image",
         "create_dns a-dns@docker: members look up SRV records there",
-        "start_dns a-dns@docker: it must answer before members start",
+        "start_dns a-dns@docker: the name server must answer before members start",
         "await_dns a-dns@docker: every record must be correct",
         *member(),
         *END,
@@ -213,7 +213,7 @@ def test_a_proxy_is_repaired_as_a_proxy():
     assert lines(plan) == [
         "create_member etcd2@docker: missing, but its data is intact",
         "start_proxy etcd2@docker: stopped, but its data is intact",
-        "await_proxy etcd2@docker: it must serve again",
+        "await_proxy etcd2@docker: the member must serve again",
         "set_restart_policy etcd2@docker: restarts automatically once it serves",
     ]
 
@@ -225,7 +225,7 @@ def test_a_proxy_is_repaired_as_a_proxy():
             None,
             [
                 "create_dns a-dns@docker: the name server is missing",
-                "start_dns a-dns@docker: not started",
+                "start_dns a-dns@docker: needs to be started",
             ],
         ),
         (
@@ -264,7 +264,7 @@ def test_a_member_that_was_made_for_an_earlier_token_is_made_anew():
     )
     plan = lines(plan_create(drafted("discovery_v2"), world))
     assert [line for line in plan if "etcd1" in line][:2] == [
-        "create_member etcd1@docker: it needs the new token",
+        "create_member etcd1@docker: needs the new token",
         "start_member etcd1@docker: not running",
     ]
     kinds = [step.kind for step in plan_create(drafted("static"), world)]

@@ -12,7 +12,7 @@ from tests import builders
 STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 UNREACHABLE, CRASH_LOOP = MemberStatus.UNREACHABLE, MemberStatus.CRASH_LOOP
 LOST = MemberStatus.LOST
-SPACE = "Free space in the database"
+SPACE = "Compact and defragment the database"
 
 
 def cluster(*statuses, processes=False, **given):
@@ -104,13 +104,13 @@ def test_damaged_data_is_as_good_as_lost():
         (
             "frozen",
             False,
-            "Wake etcd3",
+            "Unfreeze etcd3",
             ("docker unpause a-etcd3 || docker kill --signal=CONT a-etcd3",),
         ),
         (
             "frozen",
             True,
-            "Wake etcd3",
+            "Unfreeze etcd3",
             ("pkill -CONT -f listen-peer-urls=http://127.0.0.1:23803",),
         ),
     ],

@@ -111,7 +111,10 @@ def test_a_rollback_that_fails_says_so_and_why():
 
 @pytest.mark.parametrize(
     ("standing", "advice"),
-    [(FIRST, "Everything it had created was removed."), (RETRY, "Everything that exi")],
+    [
+        (FIRST, "All resources that the operation created were removed."),
+        (RETRY, "Everything that exi"),
+    ],
 )
 def test_a_cancel_says_who_and_what_became_of_it(standing, advice):
     now = Standing(rules=OPERATIONS["create"], **standing, **CANCELLED)

@@ -61,15 +61,15 @@ def test_a_create_in_an_empty_world_makes_everything():
         f"check_host docker@docker: {FIRST}",
         "pull_image 3.7.4@docker: docker does not have the image",
         "create_network a-net@docker: members reach one another by name",
-        "create_volume etcd1@docker: it stores the member's data",
-        "create_member etcd1@docker: does not exist yet",
-        "start_member etcd1@docker: not started",
-        "create_volume etcd2@docker: it stores the member's data",
-        "create_member etcd2@docker: does not exist yet",
-        "start_member etcd2@docker: not started",
-        "create_volume etcd3@docker: it stores the member's data",
-        "create_member etcd3@docker: does not exist yet",
-        "start_member etcd3@docker: not started",
+        "create_volume etcd1@docker: stores the member's data",
+        "create_member etcd1@docker: needs to be created",
+        "start_member etcd1@docker: needs to be started",
+        "create_volume etcd2@docker: stores the member's data",
+        "create_member etcd2@docker: needs to be created",
+        "start_member etcd2@docker: needs to be started",
+        "create_volume etcd3@docker: stores the member's data",
+        "create_member etcd3@docker: needs to be created",
+        "start_member etcd3@docker: needs to be started",
         "await_health a: all 3 members must answer a linearizable read",
         f"set_restart_policy etcd1@docker: {FORMED}",
         f"set_restart_policy etcd2@docker: {FORMED}",
@@ -81,9 +81,9 @@ def test_processes_need_neither_image_nor_network_nor_restart_policy():
     one = spec(processes(), size=1)
     assert lines(plan_create(one, seen(seen_host("local")))) == [
         f"check_host local@local: {FIRST}",
-        "create_volume etcd1@local: it stores the member's data",
-        "create_member etcd1@local: does not exist yet",
-        "start_member etcd1@local: not started",
+        "create_volume etcd1@local: stores the member's data",
+        "create_member etcd1@local: needs to be created",
+        "start_member etcd1@local: needs to be started",
         "await_health a: its only member must answer a linearizable read",
     ]
 
@@ -91,7 +91,7 @@ def test_processes_need_neither_image_nor_network_nor_restart_policy():
 def test_processes_need_a_release_that_is_not_there():
     one = spec(processes(), size=1)
     plan = lines(plan_create(one, seen(seen_host("local", image=False))))
-    assert plan[1] == "pull_image 3.7.4@local: local does not have it"
+    assert plan[1] == "pull_image 3.7.4@local: not installed on local"
     assert plan[2].startswith("create_volume etcd1@local")
 
 
@@ -125,8 +125,8 @@ def test_a_create_goes_on_where_an_earlier_one_stopped():
     assert lines(plan_create(spec(), world))[:5] == [
         f"check_host docker@docker: {FIRST}",
         "start_member etcd2@docker: not running",
-        "create_member etcd3@docker: does not exist yet",
-        "start_member etcd3@docker: not started",
+        "create_member etcd3@docker: needs to be created",
+        "start_member etcd3@docker: needs to be started",
         "await_health a: all 3 members must answer a linearizable read",
     ]
 
@@ -144,9 +144,9 @@ def test_several_hosts_each_get_what_their_members_need():
         f"check_host docker@docker: {FIRST}",
         f"check_host engine-2@engine-2: {FIRST}",
         "pull_image 3.7.4@engine-2: engine-2 does not have the image",
-        "create_volume etcd1@docker: it stores the member's data",
-        "create_member etcd1@docker: does not exist yet",
-        "start_member etcd1@docker: not started",
+        "create_volume etcd1@docker: stores the member's data",
+        "create_member etcd1@docker: needs to be created",
+        "start_member etcd1@docker: needs to be started",
     ]
 
 
@@ -237,11 +237,11 @@ def test_a_repair_starts_what_stopped_and_makes_what_is_gone():
     world = whole(instances=instances)
     assert lines(plan_repair(spec(), world)) == [
         "start_member etcd2@docker: stopped, but its data is intact",
-        "await_member etcd2@docker: it must serve again",
+        "await_member etcd2@docker: the member must serve again",
         "set_restart_policy etcd2@docker: restarts automatically once it serves",
         "create_member etcd3@docker: missing, but its data is intact",
         "start_member etcd3@docker: stopped, but its data is intact",
-        "await_member etcd3@docker: it must serve again",
+        "await_member etcd3@docker: the member must serve again",
         "set_restart_policy etcd3@docker: restarts automatically once it serves",
     ]
 

@@ -107,5 +107,5 @@ def test_without_any_host_that_is_known_to_do_a_person_must_name_one():
     question = asked("one", "two", "three")
     (problem,) = relocation_problems(question)
     assert problem.code == "host_missing"
-    assert "no other host with the network overlay" in str(problem.text)
+    assert "no other known host has the network overlay" in str(problem.text)
     assert codes(asked("one", "two", "three", hosts=("four",))) == []

@@ -74,8 +74,8 @@ BAD = {
     "an unknown version": bad(
         {"version": "3.9.1"},
         "version: version_unknown",
-        "etcd 3.9.1 is not a supported release. Newest of each line: 3.4.45, 3.5.36, "
-        "3.6.17, 3.7.4.",
+        "etcd 3.9.1 is not a supported version. Newest patch of each minor version: "
+        "3.4.45, 3.5.36, 3.6.17, 3.7.4.",
     ),
     "a line of releases": bad(
         {"version": "3.6."},

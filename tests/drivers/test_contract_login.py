@@ -58,8 +58,8 @@ def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tm
     assert (told.authentication, told.keys) == (True, 1)
     assert told.hash_kv == live.hash_kv
     for login, code, words in (
-        (None, "login_needed", "the panel has none"),
-        (WRONG, "login_refused", "the users and passwords of its time"),
+        (None, "login_needed", "the panel has no etcd credentials"),
+        (WRONG, "login_refused", "the users and passwords from when it was taken"),
     ):
         with pytest.raises(BackendError) as refusal:
             site.driver.try_snapshot(replace(asked, login=login), locked, never)

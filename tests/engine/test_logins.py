@@ -58,7 +58,7 @@ def test_without_a_login_there_is_no_snapshot_and_a_way_out(locked, finish):
     assert note().code == "auth_on"
     done = finish(actions.take_snapshot(ASKER, "a"))
     assert (done.state, done.code) == ("failed", "login_needed")
-    assert "etcdpanel set-login" in done.advice
+    assert "etcdpanel set-credentials" in done.advice
 
 
 def test_with_one_snapshots_are_taken_and_proven(locked, finish, place):
@@ -145,8 +145,8 @@ def test_another_password_makes_no_cluster_ill(locked, world):
     world.set_users("a-etcd1", {"root": "changed"})
     found = note()
     assert found.code == "auth_on"
-    assert "refuses the panel's login" in found.what
-    assert "Set the present login" in found.do
+    assert "rejects the panel's credentials" in found.what
+    assert "Set the current etcd credentials" in found.do
 
 
 def test_a_lost_key_is_told_and_stops_nothing_else(locked, finish, settings):

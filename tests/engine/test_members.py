@@ -145,7 +145,7 @@ def test_a_stopped_member_is_left_alone_until_it_is_started(cluster, change, wor
     assert sweep.look_at_clusters() == 0
     page = queries.cluster_page("a")
     assert page.verdict.state == "degraded"
-    assert "stopped it" in page.members[1].why
+    assert "Stopped by" in page.members[1].why
     assert page.next_act.words == "Start etcd2"
     assert change("start", "etcd2").state == "succeeded"
     is_well(3)

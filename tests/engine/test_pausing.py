@@ -94,7 +94,7 @@ def test_it_stands_still_before_the_next_member_and_goes_on(begin, pause_at):
     pause_at("stop_member etcd2")
     held = rest(operation)
     assert (held.state, held.paused_by, held.deadline) == ("running", "(command)", None)
-    assert held.how_far == "Members with the new release: 1 of 3."
+    assert held.how_far == "Members on the new version: 1 of 3."
     assert releases() == [OLD, NEW, OLD]
     is_well(3)
     actions.resume_operation(ASKER, operation.pk)
@@ -106,7 +106,7 @@ def test_while_it_stands_still_no_worker_takes_it_and_no_time_runs_out(begin):
     operation = begin()
     actions.pause_operation(ASKER, operation.pk)
     held = rest(operation)
-    assert held.how_far == "Members with the new release: 0 of 3."
+    assert held.how_far == "Members on the new version: 0 of 3."
     long_ago = Now() - timedelta(days=9)
     Operation.objects.filter(pk=operation.pk).update(
         next_run_at=long_ago, started_at=long_ago, paused_at=long_ago
@@ -191,7 +191,7 @@ def test_whoever_does_not_come_back_is_left_to_a_person(begin, world):
     assert (held.state, held.code) == ("running", "member_exited")
     assert "etcd3" in held.explanation
     assert (held.paused_by, held.latest_member) == ("etcdpanel", "etcd3")
-    assert held.how_far == "Members with the new release: 1 of 3."
+    assert held.how_far == "Members on the new version: 1 of 3."
     actions.resume_operation(ASKER, operation.pk)
     done = rest(operation)
     assert (done.state, done.code, done.evidence) == ("succeeded", "", ())
@@ -207,7 +207,7 @@ def test_it_alone_is_taken_back_and_tried_again(begin, world, kind):
     actions.take_member_back(ASKER, operation.pk)
     held = rest(operation)
     assert (held.state, held.paused_by) == ("running", "(command)")
-    assert held.advice == "etcd3 is as it was before."
+    assert held.advice == "etcd3 was rolled back to its previous state."
     assert not any(step.rollback for step in held.steps)
     is_well(3)
     if kind == "upgrade":
@@ -299,7 +299,7 @@ def two_rounds(operation):
 
 def test_what_cannot_be_paused_says_why(begin, monkeypatch):
     stop = begin("stop", member="etcd2")
-    with pytest.raises(ConflictError, match="one member after the other"):
+    with pytest.raises(ConflictError, match="Only rolling operations"):
         actions.pause_operation(ASKER, stop.pk)
     rest(stop)
     with pytest.raises(ConflictError, match="already ended"):

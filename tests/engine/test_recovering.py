@@ -223,7 +223,7 @@ def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
     assert [member.goes_to for member in found.members] == ["", "one", "one"]
     assert found.away == ("two", "three")
     assert found.lone_host == "one"
-    assert found.lost.startswith("That is all that the panel knew of")
+    assert found.lost.startswith("Includes all writes up to")
     recover(finish, accept=())
     assert revision("a") == before
     assert queries.cluster_page("a").verdict.state == "healthy"

@@ -83,7 +83,7 @@ def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, suc
     failed = restore(taken)
     done = finish(failed)
     assert done.state == "failed"
-    assert done.advice.startswith("The restored data stays in place")
+    assert done.advice.startswith("The restored data is kept")
     assert Cluster.objects.get().snapshot == taken.key
     with pytest.raises(ConflictError, match="already uses restored data"):
         actions.retry_operation(ASKER, failed.pk)

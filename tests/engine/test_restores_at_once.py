@@ -30,7 +30,9 @@ def refused(ask):
     with pytest.raises(ConflictError) as refusal:
         ask()
     assert refusal.value.code == "operation_running"
-    assert str(refusal.value.advice) == "Wait until it ends, or cancel it."
+    assert (
+        str(refusal.value.advice) == "Wait for that operation to finish, or cancel it."
+    )
     return str(refusal.value)
 
 

@@ -80,7 +80,10 @@ def test_a_snapshot_whose_data_was_altered_is_found(taken, world, finish, place)
     manifest.write_text(json.dumps(card | {"hash_kv": card["hash_kv"] + 1}))
     done = finish(actions.prove_snapshot(ASKER, taken.pk))
     assert (done.state, done.code) == ("failed", "snapshot_differs")
-    assert done.explanation == "The snapshot holds other values than the cluster did."
+    assert (
+        done.explanation
+        == "The snapshot's values differ from the cluster's at that time."
+    )
     taken.refresh_from_db()
     assert taken.proven_at is None
 

@@ -49,7 +49,7 @@ def test_a_snapshot_is_a_file_with_a_manifest_that_speaks_for_itself(take, place
     assert manifest["create"]["size"] == 3
     ((row,), _) = queries.snapshot_list()
     assert (row.cluster, row.is_sound, row.is_there) == ("a", True, True)
-    assert row.agreement == "the same on all 3 members"
+    assert row.agreement == "identical on all 3 members"
 
 
 def test_the_leader_is_not_asked(take, world):
@@ -64,7 +64,7 @@ def test_a_member_that_holds_other_data_is_named(take, world):
     assert done.state == "succeeded"
     ((row,), _) = queries.snapshot_list()
     assert not row.is_sound
-    assert row.agreement.endswith("held other data")
+    assert row.agreement.endswith("had different data")
 
 
 def test_without_a_quorum_what_is_left_is_kept_and_marked(take, world):

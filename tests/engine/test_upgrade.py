@@ -109,7 +109,7 @@ def test_nothing_goes_back_once_all_members_work_as_the_new_release(
     done = finish(operation)
     watch.observe_cluster(Cluster.objects.get())
     assert done.state == "cancelled"
-    assert "none can go back" in done.advice
+    assert "they cannot be rolled back" in done.advice
     assert runs() == (NEW, {NEW})
     is_well(3)
 
@@ -132,7 +132,7 @@ def test_an_image_that_one_cannot_get_changes_nothing(begin, change, world):
         ("3.6.10", f"upgrade {NEWEST}", "patch_first", "3.6.17, 3.7.4"),
         (OLD, f"upgrade {OLD}", "version_unchanged", OLD),
         (NEW, f"upgrade {OLD}", "version_older", "downgrade"),
-        (OLD, "upgrade 3.9.1", "version_unknown", "not a supported release"),
+        (OLD, "upgrade 3.9.1", "version_unknown", "not a supported version"),
         (OLD, "upgrade latest", "version_unknown", "latest"),
         (OLD, "downgrade 3.4.45", "no_way_back", "3.4"),
         (NEWEST, f"downgrade {OLD}", "minor_skipped", "3.6.17, 3.5.36"),

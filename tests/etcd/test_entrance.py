@@ -94,7 +94,7 @@ def test_a_wrong_password_is_named_and_makes_no_member_ill(site_with, line):
         with pytest.raises(BackendError) as refusal:
             ask()
         assert refusal.value.code == "login_refused"
-        assert "set-login" in str(refusal.value.advice)
+        assert "set-credentials" in str(refusal.value.advice)
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])

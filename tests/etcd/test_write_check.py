@@ -94,7 +94,7 @@ def test_missing_credentials_never_hide_an_alarm(site_with, line):
         # Older releases let anybody disarm an alarm.
         if EtcdMaintenance(endpoint, ROOT).alarms():
             assert outcome.code == "writes_blocked"
-            assert "etcdpanel set-login" in str(outcome.advice)
+            assert "etcdpanel set-credentials" in str(outcome.advice)
         else:
             assert isinstance(outcome, Done)
 

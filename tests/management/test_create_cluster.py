@@ -205,7 +205,7 @@ def test_while_something_runs_it_says_what_and_how_far(create):
     operation = Operation.objects.get()
     assert done.code == 3
     assert "(command) started create of a" in done.err
-    assert "Wait until it ends, or cancel it." in done.err
+    assert "Wait for that operation to finish, or cancel it." in done.err
     answer = create("--json").json()
     assert (answer["code"], answer["operation"]) == (
         "operation_running",
@@ -218,7 +218,7 @@ def test_a_dry_run_prints_the_plan_and_writes_nothing(create):
     assert done.code == 0
     assert "of which 1 can fail" in done.out
     assert "etcd1  ade526d28b1f92f7  world  127.0.0.1:23791" in done.out
-    assert "start_member etcd1@world: not started" in done.out
+    assert "start_member etcd1@world: needs to be started" in done.out
     assert not Cluster.objects.exists()
     assert not Operation.objects.exists()
 
@@ -244,7 +244,7 @@ def test_waiting_shows_each_line_and_ends_with_the_members(create, late_worker):
     assert done.out.startswith("[0/0] ")
     assert "[1/15] " in done.out
     assert "[15/15] " in done.out
-    assert "start_member etcd2: not started" in done.out
+    assert "start_member etcd2: needs to be started" in done.out
     assert "a: All members are serving." in done.out
     table = done.out[done.out.index("NAME") :].splitlines()
     assert table[1].split()[:3] == ["etcd1", "ade526d28b1f92f7", "started"]

@@ -15,11 +15,11 @@ def test_an_upgrade_is_paused_looked_at_and_finished(manage, create, worker, wor
     held = manage("upgrade_cluster", "a", NEW, "--pause-on-failure", "--wait")
     assert held.code == 4
     assert "upgrade of a: paused." in held.err
-    assert "Members with the new release: 0 of 3." in held.err
+    assert "Members on the new version: 0 of 3." in held.err
     assert "resume_operation a" in held.err
     back = manage("take_member_back", "a", "--wait")
     assert (back.code, back.err) == (0, "")
-    assert "is as it was before." in back.out
+    assert "was rolled back to its previous state." in back.out
     assert "paused" in manage("list_operations").out
     again = manage("resume_operation", "a", "--wait", "--json")
     assert again.code == 4
@@ -41,4 +41,4 @@ def test_what_has_no_members_to_stop_between_is_refused(manage, create, host):
     create()
     done = manage("pause_operation", "a")
     assert done.code == 3
-    assert "one member after the other" in done.err
+    assert "Only rolling operations" in done.err

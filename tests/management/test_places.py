@@ -18,7 +18,7 @@ def test_one_is_added_listed_and_removed(manage, db, tmp_path):
     key = ("--access-key", "id", "--secret-key-file", str(secret))
     done = manage("add_place", "offsite", "s3://backups", *key)
     assert done.code == 0
-    assert "No worker has opened it yet." in done.out
+    assert "No worker has checked the destination yet." in done.out
     assert Place.objects.get().secrets.secret_key == "canary-7c1e"
     (found,) = manage("list_places", "--json").json()
     assert (found["name"], found["usable"]) == ("offsite", None)

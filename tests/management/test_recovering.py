@@ -24,14 +24,17 @@ def away(create, worker, manage, world, settings, tmp_path):
 def test_it_goes_on_elsewhere_once_that_is_accepted(away, manage):
     refused = manage("recover_cluster", "a", "--confirm", "a", "--wait")
     assert refused.code == 2
-    assert "world is away: etcd1 goes to other." in refused.out
-    assert "It would begin with its newest snapshot" in refused.err
+    assert "world is unreachable: etcd1 moves to other." in refused.out
+    assert "Recovery would use the newest snapshot" in refused.err
     accept = ("--accept", "from_snapshot")
     done = manage("recover_cluster", "a", "--confirm", "a", "--wait", *accept)
     assert (done.code, done.err) == (0, "")
-    assert "a serves again." in done.out
+    assert "a is serving again." in done.out
     assert "The snapshot of " in done.out
-    assert "world is away. Old members there are ended when it comes back." in done.out
+    assert (
+        "world is unreachable. Its old members will be stopped when it returns."
+        in done.out
+    )
 
 
 def test_a_host_that_nobody_knows_is_refused(away, manage):

@@ -26,7 +26,7 @@ def test_the_password_comes_from_standard_input(manage, monkeypatch):
     done = manage("set_login", "a", "--user", "root")
     assert (done.code, done.out) == (
         0,
-        "The panel logs in to a as root from now on.\n",
+        "The panel now authenticates to a as root.\n",
     )
     assert Cluster.objects.get().login.password == "hunter 2"
     assert manage("set_login", "a", "--forget", "--json").json()["user"] == ""
@@ -35,7 +35,7 @@ def test_the_password_comes_from_standard_input(manage, monkeypatch):
 def test_without_a_password_nothing_is_set(manage, monkeypatch):
     monkeypatch.setattr("sys.stdin", io.StringIO(""))
     done = manage("set_login", "a")
-    assert (done.code, done.err) == (2, "password: Enter one.\n")
+    assert (done.code, done.err) == (2, "password: This field is required.\n")
 
 
 def test_a_cluster_that_is_not_there(manage):

@@ -33,5 +33,5 @@ def test_who_is_not_there_is_told(manage):
 def test_the_last_superuser_stays_one(manage):
     done = manage("set_role", "root", "look")
     assert done.code == 3
-    assert "root is the last superuser who can log in." in done.err
+    assert "root is the last admin who can log in." in done.err
     assert User.objects.get(username="root").is_superuser

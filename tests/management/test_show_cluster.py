@@ -86,7 +86,7 @@ def test_what_mends_it_stands_below_the_verdict(manage, running):
     )
     assert manage("show_cluster", "a").out.splitlines()[:6] == [
         "a: degraded. It is full.",
-        "Next step: Free space in the database",
+        "Next step: Compact and defragment the database",
         "    etcdctl defrag",
         "    etcdctl alarm disarm",
         "auth_on: A login.",

@@ -19,7 +19,7 @@ def test_one_is_taken(manage, create, home, worker):
     assert create("--wait").code == 0
     done = manage("snapshot_cluster", "a", "--wait")
     assert (done.code, done.err) == (0, "")
-    assert "the same on all 3 members" in done.out
+    assert "identical on all 3 members" in done.out
 
 
 def test_the_list(manage, home):
@@ -53,7 +53,7 @@ def test_one_is_pinned_and_deleted_by_its_id_alone(manage, home):
     assert manage("pin_snapshot", identity, "--off").code == 0
     refused = manage("delete_snapshot", "a")
     assert (refused.code, refused.err) == (2, "snapshot: There is no snapshot a.\n")
-    assert manage("delete_snapshot", identity).out == f"{row.key} is deleted.\n"
+    assert manage("delete_snapshot", identity).out == f"{row.key} was deleted.\n"
     assert Snapshot.objects.get().deleted_at
 
 
@@ -82,7 +82,7 @@ def test_one_is_tried_restored_and_returned_from(manage, create, home, worker):
     done = manage("restore_cluster", "a", "--in-place", "--confirm", "a", "--wait")
     assert "a serves the data of the snapshot." in done.out
     back = manage("undo_restore", "a", "--confirm", "a", "--wait")
-    assert "a serves what it held before." in back.out
+    assert "a serves the pre-restore data again." in back.out
 
 
 def test_a_delete_whose_snapshot_fails_says_how_to_go_on(

@@ -163,7 +163,7 @@ def test_one_that_the_panel_runs_goes_with_all_it_holds(manage, meet, worker, wo
     meet("--wait")
     done = manage("delete_store", "meet", "--confirm", "meet", "--wait")
     assert (done.code, done.err) == (0, "")
-    assert done.out.splitlines()[-1] == "meet is deleted."
+    assert done.out.splitlines()[-1] == "meet was deleted."
     assert not Store.objects.exists()
     assert world.things()["instances"] == []
 

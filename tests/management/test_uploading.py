@@ -41,7 +41,7 @@ def test_a_refusal_says_why(manage, tmp_path):
     file.write_text("no database")
     done = manage("upload_snapshot", str(file))
     assert done.code == 2
-    assert done.err.startswith("file: This is no snapshot of etcd.")
+    assert done.err.startswith("file: This is not an etcd snapshot.")
     done = manage("upload_snapshot", str(tmp_path / "nothing"))
     assert (done.code, done.err[:18]) == (2, "file: Cannot read ")
 

@@ -161,7 +161,7 @@ def test_an_upgrade_from_3_4_with_authentication_needs_consent(manage, docker, n
 def test_accepting_a_warning_does_not_skip_the_version_checks(manage, docker):
     builders.observed(builders.cluster_row("new", version="3.7.4"))
     result = manage("upgrade_cluster", "new", "3.5.1", "--accept=release_corrupting")
-    assert "Ask for a downgrade" in result.err
+    assert "Request a downgrade" in result.err
 
 
 def test_only_the_form_preselects_auto_compaction(visitor, api, manage, docker):

@@ -39,7 +39,7 @@ def test_the_name_of_a_cluster_is_its_newest_operation(three):
 @pytest.mark.parametrize(
     ("written", "words"),
     [
-        ("1f3a9c2e", "Several operations begin with 1f3a9c2e."),
+        ("1f3a9c2e", "Several operation IDs begin with 1f3a9c2e."),
         ("bee", "There is no operation bee"),
         ("nix", "There is no operation nix, and no cluster of that name."),
         ("", "There is no operation"),

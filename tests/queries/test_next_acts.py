@@ -68,7 +68,7 @@ def test_a_create_that_was_kept_is_retried_unless_its_token_is_spent(docker):
     old = builders.end(builders.operation_row("demo"), "failed")
     assert (act().words, act().operation) == ("Retry the create", str(old.pk))
     type(cluster).objects.update(bootstrap="discovery_v2")
-    assert act().words == "Delete it and create it again"
+    assert act().words == "Delete and recreate the cluster"
 
 
 def test_a_delete_that_was_cancelled_in_time_is_no_act(docker):

@@ -94,7 +94,7 @@ def locked(met, host, line, name):
 def test_a_cluster_with_a_login_is_backed_up_and_restored(locked, line, host, name):
     driven = locked
     before = keys(driven, name, FIRST)
-    says(driven, name, "auth_on", "has no credentials")
+    says(driven, name, "auth_on", "has no etcd credentials")
     _, answer = driven.ask("POST", f"/clusters/{name}/snapshots/")
     assert driven.ended(answer["operation"])["code"] == "login_needed"
     status, answer = set_login(driven, name, SECOND)

@@ -42,7 +42,7 @@ def test_what_was_written_is_in_the_file_that_is_downloaded(
         ask(driven, "POST", f"/clusters/{name}/snapshots/")
     (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     assert kept["is_sound"], kept
-    assert kept["agreement"] == "the same on all 3 members"
+    assert kept["agreement"] == "identical on all 3 members"
     assert kept["keys"] >= 20
 
     file = tmp_path / "kept.db"
@@ -106,7 +106,8 @@ def test_an_altered_value_is_found_though_the_checksum_is_right(met, line, host,
     done = driven.ended(answer["operation"])
     assert (done["state"], done["code"]) == ("failed", "snapshot_differs"), done
     assert (
-        done["explanation"] == "The snapshot holds other values than the cluster did."
+        done["explanation"]
+        == "The snapshot's values differ from the cluster's at that time."
     )
 
 

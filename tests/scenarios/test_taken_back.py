@@ -92,7 +92,10 @@ def test_one_that_does_not_start_is_taken_back_alone_while_somebody_thinks(
         stuck = held()
         assert stuck["latest_member"] in stuck["explanation"]
         assert driven.ask("POST", f"{path}take-back/")[0] == 202
-        assert held()["advice"] == f"{stuck['latest_member']} is as it was before."
+        assert (
+            held()["advice"]
+            == f"{stuck['latest_member']} was rolled back to its previous state."
+        )
         driven.started(name)
         assert driven.ask("POST", f"{path}cancel/")[0] == 202
         assert driven.ended(answer["operation"])["state"] == "cancelled"

@@ -64,7 +64,7 @@ def test_somebody_looks_at_the_first_member_before_the_others_follow(met, name):
         assert driven.ask("POST", f"{path}pause/")[0] == 202
         held = until(lambda: (now := driven.get(path))["paused_at"] and now)
         releases = until(lambda: len(set(runs := running(driven, name))) > 1 and runs)
-        told = f"Members with the new release: {releases.count(new)} of 3."
+        told = f"Members on the new version: {releases.count(new)} of 3."
         assert (held["state"], held["how_far"]) == ("running", told)
         driven.panel.end()
         driven.panel.start()

@@ -149,7 +149,7 @@ def test_a_full_database_takes_writes_again_by_one_button(watched, made, browser
     endpoint = page(watched, name)["endpoints"][0]
     fill(endpoint)
     told(watched, name, lambda v: v["code"] == "no_space")
-    button = f'href="/clusters/{name}/free-space/">Free space in the database'
+    button = f'href="/clusters/{name}/free-space/">Compact and defragment the database'
     assert button in browser(f"/clusters/{name}/")
     status, answer = watched.ask("POST", f"/clusters/{name}/free-space/", {})
     assert status == 202

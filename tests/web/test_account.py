@@ -27,7 +27,7 @@ def made(page):
 def test_it_leads_to_all_that_one_can_set(visitor):
     page = visitor.get("/account/")
     assert "ann" in page.text
-    assert "May change" in page.text
+    assert "Operator" in page.text
     assert page.root.one("a", href="/accounts/password/")
     pressed = {"aria-pressed": "true"}
     assert [b.text for b in page.root.all("button", **pressed)] == [
@@ -38,7 +38,7 @@ def test_it_leads_to_all_that_one_can_set(visitor):
 
 def test_the_role_is_told(visitor, ann):
     restrict(ann, looks=True)
-    assert "May look" in visitor.get("/account/").text
+    assert "Viewer" in visitor.get("/account/").text
 
 
 def test_a_token_is_shown_once_and_opens_the_door(visitor):

@@ -49,7 +49,7 @@ def test_another_release_comes_with_the_way_there(visitor, demo, kind, release):
     assert visitor.get("/clusters/demo/").root.all("a", href=path)
     page = visitor.get(path)
     assert page.root.one("input", id="id_version")["value"] == release
-    assert "adjacent minor releases" in page.text
+    assert "adjacent minor versions" in page.text
     assert page.root.one("button", cls="primary").text == f"{kind.title()} to {release}"
     wrong = visitor.get(f"{path}?version=3.4.45")
     assert not wrong.root.all("button", cls="primary")
@@ -108,7 +108,7 @@ def test_a_new_member_has_the_name_and_the_host_that_were_chosen(visitor, demo):
     visitor.post(path, wish)
     assert Operation.objects.get().request["joining"] == ["spare"]
     taken = visitor.get(f"{path}?member=etcd1")
-    assert "demo has a member etcd1." in taken.text
+    assert "demo already has a member named etcd1." in taken.text
 
 
 def test_each_member_has_a_menu(visitor, demo):
@@ -122,7 +122,7 @@ def test_options_are_first_as_they_are_then_the_plan_is_shown(visitor, demo):
     path = "/clusters/demo/options/"
     page = visitor.get(path)
     assert not page.root.all("button", cls="primary")
-    assert "These are its options already" not in page.text
+    assert "The cluster already has these options" not in page.text
     asked = {"options.log_level": "warn", "options.max_wals": "3"}
     page = visitor.get(path, **asked)
     assert page.root.one("button", cls="primary").text == "Change the options"

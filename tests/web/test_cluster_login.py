@@ -81,12 +81,12 @@ def test_what_is_wrong_stands_beside_its_field(visitor, worker):
     worker("refused", **refused("login_refused", "It refuses what was kept."))
     page = visitor.post(PATH, user="<b>root", password="hunter2")
     assert page.status == 422
-    assert page.notes("password") == "etcd refuses this user with this password."
+    assert page.notes("password") == "etcd rejected this user name or password."
     assert "hunter2" not in page.html
     assert "<b>" not in page.html
     worker("refused", **refused("login_too_weak", "It lacks the role."))
     assert visitor.post(PATH, user="a", password="b").notes("user")
-    assert visitor.post(PATH, user="a").notes("password") == "Enter one."
+    assert visitor.post(PATH, user="a").notes("password") == "This field is required."
     assert not Cluster.objects.get().sealed_login
 
 

@@ -86,7 +86,7 @@ def test_every_advanced_field_reaches_the_definition(visitor):
         ("size", "9", "Choose 1, 3, 5 or 7 members."),
         ("size", "many", "Enter a whole number."),
         ("hosts", "moon", "There is no host named moon."),
-        ("other_version", "4.9.9", "is not a supported release"),
+        ("other_version", "4.9.9", "is not a supported version"),
         ("member_names", "n1,n1,n2", "Two members are named n1"),
         ("member_names", "n1,n2", "Names: 2, members: 3. Enter one name per member."),
         ("client_ports", "70000,1,2", "70000"),

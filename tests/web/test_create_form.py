@@ -38,7 +38,7 @@ def test_each_step_of_the_plan_has_its_cause(visitor, docker):
     plan = visitor.get("/clusters/new/").root.id("plan").text
     assert "Check docker – everything is checked before the first change" in plan
     assert "Create the network cluster-1-net – members reach one another" in plan
-    assert "Start etcd1, etcd2, etcd3 – not started" in plan
+    assert "Start etcd1, etcd2, etcd3 – needs to be started" in plan
     assert "Wait until all members of cluster-1 are healthy – all 3 members" in plan
 
 
@@ -146,7 +146,7 @@ def test_processes_take_what_is_installed_before_what_can_be_fetched(visitor):
     ]
     assert "Fetch etcd" not in page.root.id("plan").text
     page = visitor.preview(hosts="local", version="3.7.4")
-    assert "Fetch etcd 3.7.4 – local does not have it" in page.root.id("plan").text
+    assert "Fetch etcd 3.7.4 – not installed on local" in page.root.id("plan").text
 
 
 def test_an_image_that_is_not_there_is_pulled_says_the_plan(visitor):

@@ -46,7 +46,7 @@ def test_a_queued_operation_says_what_it_waits_for(visitor, docker):
     assert "Create demo" in page.root.one("h1").text
     assert "queued" in page.text
     assert "Waiting for a worker to plan the operation." in page.text
-    assert "requested by ann (form)" in page.text
+    assert "requested by ann (web)" in page.text
 
 
 def test_steps_are_grouped_by_phase_with_states_and_times(visitor, docker):
@@ -397,7 +397,7 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
     assert offered() == ["resume", "roll-back-member", "cancel"]
     page = show(visitor, operation)
     assert "paused by ann 0 s ago" in page.text
-    assert "Members with the new release: 1 of 1." in page.text
+    assert "Members on the new version: 1 of 1." in page.text
     assert "Roll back etcd1" in page.text
     shown = page.root.one("input", name="member")["value"]
     assert visitor.post(f"{path}roll-back-member/", member="etcd2").status == 409

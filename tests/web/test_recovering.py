@@ -57,7 +57,7 @@ def test_a_host_that_does_not_do_stands_at_its_field(visitor, lost):
 def test_without_any_data_and_any_snapshot_there_is_no_button(visitor, lost):
     Observation.objects.filter(member__isnull=False).update(status="lost", facts={})
     page = visitor.get(PATH)
-    assert "Nothing can be had of a" in page.text
+    assert "No data of a is available" in page.text
     assert "Type a to confirm" not in page.text
     assert Host.objects.exists()
 

@@ -380,11 +380,17 @@ def test_programs_are_told_by_a_code_and_a_sentence(people):
     answer = people[LOOK].program.post("/api/v1/clusters/", body, "application/json")
     assert answer.status_code == 403
     assert answer.json()["code"] == "only_looks"
-    assert answer.json()["detail"] == "Your account may look, but not change anything."
-    assert "may change" in answer.json()["advice"]
+    assert (
+        answer.json()["detail"]
+        == "Your account has the Viewer role and cannot make changes."
+    )
+    assert "Operator" in answer.json()["advice"]
 
 
 def test_people_are_told_by_a_page(people):
     answer = people[LOOK].browser.post("/clusters/a/hands-off/", {"hands_off": "on"})
     assert answer.status_code == 403
-    assert "Your account may look, but not change anything." in answer.content.decode()
+    assert (
+        "Your account has the Viewer role and cannot make changes."
+        in answer.content.decode()
+    )

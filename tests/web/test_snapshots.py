@@ -31,7 +31,7 @@ def test_a_cluster_without_one_offers_the_first(visitor, docker):
 def test_the_newest_stand_on_the_page_of_their_cluster(visitor, kept):
     text = visitor.get("/clusters/a/backups/").root.id("snapshots").text
     assert "28,100 keys, revision 28114" in text
-    assert "the same on all 3 members" in text
+    assert "identical on all 3 members" in text
     assert "1 snapshot, " in text
 
 
@@ -39,7 +39,7 @@ def test_those_of_a_deleted_cluster_are_in_the_list(visitor, home):
     keep(home, members={"etcd1": "same", "etcd2": "other"})
     text = visitor.get("/snapshots/").text
     assert "deleted" in text
-    assert "etcd2 held other data" in text
+    assert "etcd2 had different data" in text
 
 
 def test_who_may_only_look_is_offered_no_file(visitor, kept, ann):
@@ -113,7 +113,7 @@ def test_the_deletion_of_a_cluster_says_that_its_snapshots_stay(visitor, kept):
 def test_one_is_restored_as_a_new_cluster(visitor, kept):
     page = visitor.get(f"/snapshots/{kept.pk}/restore/")
     assert page.root.id("id_name")["value"] == "a-1"
-    assert "not tested yet" in page.text
+    assert "not verified yet" in page.text
     refused = visitor.post(f"/snapshots/{kept.pk}/restore/", way="new", name="a")
     assert refused.status == 422
     assert "already" in refused.root.id("notes-name").text

@@ -86,7 +86,7 @@ def test_a_filled_in_form_becomes_an_operation(visitor, asked):
         ("protocol", "v9", "Choose one of: v2, v3."),
         ("host", "moon", "There is no host named moon."),
         ("version", "3.6.17", "does not serve /v2/keys"),
-        ("version", "4.9.9", "is not a supported release"),
+        ("version", "4.9.9", "is not a supported version"),
         ("client_port", "70000", "70000"),
         ("client_port", "many", "Enter a whole number."),
         ("network", "a b", "letters, digits, dots"),

@@ -44,7 +44,7 @@ def test_one_with_a_login_is_not_tested_and_says_why(visitor, local):
     assert "Verify now" not in text
     refused = visitor.post(f"/snapshots/{Snapshot.objects.get().pk}/prove/")
     assert (refused.status, Operation.objects.count()) == (409, 0)
-    assert "wants a login" in refused.text
+    assert "has authentication enabled" in refused.text
 
 
 def test_the_list_calls_it_uploaded_and_not_deleted(visitor):
@@ -57,8 +57,8 @@ def test_the_list_calls_it_uploaded_and_not_deleted(visitor):
 @pytest.mark.parametrize(
     ("content", "told"),
     [
-        (bytes(200_000), "This is no snapshot of etcd."),
-        (sample()[:-100], "The file is cut short"),
+        (bytes(200_000), "This is not an etcd snapshot."),
+        (sample()[:-100], "The file is truncated"),
         (b"", "Choose a file."),
     ],
 )

@@ -38,7 +38,7 @@ def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger)
     assert "The password is set." in stranger.get("/accounts/login/").text
     entered = stranger.post("/accounts/login/", username="eve", password=LONG)
     assert entered.leads_to == "/"
-    assert "May look" in stranger.get("/account/").text
+    assert "Viewer" in stranger.get("/account/").text
     again = Visitor().get(path)
     assert "This link has already been used or has expired." in again.text
     assert again.status == 200
@@ -58,7 +58,7 @@ def test_all_users_are_listed_with_what_they_may(root, ann):
     actions.create_token("ann", "ci")
     User.objects.create_user("gone", is_active=False)
     text = root.get("/users/").text
-    for words in ("ann May change", "root you Superuser", "gone May change disabled"):
+    for words in ("ann Operator", "root you Admin", "gone Operator disabled"):
         assert words in text
 
 
@@ -78,7 +78,7 @@ def test_name_role_and_login_are_changed_in_one_form(root, ann):
     ("wrong", "words"),
     [
         ({"name": ""}, "required"),
-        ({"name": "ROOT"}, "There is a user ROOT already."),
+        ({"name": "ROOT"}, "A user named ROOT already exists."),
         ({"name": "a b"}, "letters, digits"),
         ({"role": "king"}, "king"),
     ],
@@ -95,7 +95,7 @@ def test_the_last_superuser_is_told_why_not(root):
     number = root.user.pk
     page = root.post(f"/users/{number}/", name="root", role="look", is_active="on")
     assert page.status == 409
-    assert "root is the last superuser who can log in." in page.text
+    assert "root is the last admin who can log in." in page.text
     page = root.post(f"/users/{number}/delete/", confirm="root")
     assert page.status == 409
     assert User.objects.get().is_superuser

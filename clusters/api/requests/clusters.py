@@ -28,7 +28,7 @@ from clusters.core.request_fields import CLUSTER_FIELDS
 
 
 class CreateBody(StrictSerializer):
-    """The definition of a new cluster. The panel chooses what you leave out."""
+    """The configuration of a new cluster. The panel chooses what you leave out."""
 
     options = Options(
         child=OptionValue(),
@@ -56,13 +56,14 @@ OF_THE_MEMBERS = {"options", *SETTINGS}
 
 
 class ChangeBody(ContainerBody):
-    """Changes of etcd options and containers, or of what the panel does by itself."""
+    """Changes to etcd options and container settings, or to automatic maintenance."""
 
     options = Options(
         child=OptionValue(allow_null=True),
         required=False,
-        help_text="Other etcd options, by name; null for etcd's own default. Members "
-        "restart one after the other. Not together with what the panel does by itself.",
+        help_text="etcd options to change, by name; null resets one to etcd's default. "
+        "Members restart one at a time. Cannot be combined with automatic maintenance "
+        "settings.",
     )
     accept = Texts(
         required=False, help_text="With options: codes of warnings to accept."
@@ -80,15 +81,15 @@ class ChangeBody(ContainerBody):
         unit=MINUTE,
         required=False,
         allow_null=True,
-        help_text="Minutes after which the panel replaces a lost member by itself, at "
-        "most 1440, or a duration such as 2h. Null: only on request.",
+        help_text="Minutes after which the panel replaces a lost member automatically, "
+        "at most 1440, or a duration such as 2h. Null: only on request.",
     )
     free_space_days = Duration(
         unit=DAY,
         required=False,
         allow_null=True,
-        help_text="Days after which the panel frees space by itself, at most 365. "
-        "A duration such as 2w works too. Null: only on request.",
+        help_text="Days between automatic compaction and defragmentation runs, at most "
+        "365, or a duration such as 2w. Null: only on request.",
     )
     generation = Whole(
         required=False,
@@ -154,8 +155,8 @@ class DeleteQuery(StrictSerializer):
     )
     snapshot = serializers.BooleanField(
         default=False,
-        help_text="Take a last snapshot before, which stays. If there can be none, the "
-        "operation is rejected and nothing is deleted.",
+        help_text="Take a final snapshot, which is kept. If the snapshot cannot be "
+        "taken, the operation is rejected and nothing is deleted.",
     )
 
 

@@ -6,9 +6,11 @@ _LONGEST = 1000
 
 
 class LoginBody(StrictSerializer):
-    """A user of etcd itself, with the role root."""
+    """An etcd user with the root role."""
 
-    user = Text(max_length=_LONGEST, help_text="User of etcd with the role root.")
+    user = Text(
+        max_length=_LONGEST, help_text="Name of an etcd user with the root role."
+    )
     password = Text(
         max_length=_LONGEST,
         write_only=True,
@@ -16,5 +18,6 @@ class LoginBody(StrictSerializer):
     )
     accept = Texts(
         default=(),
-        help_text="`login_untested`, to keep a login although no member can be asked.",
+        help_text="`login_untested`, to save the credentials even though no member is "
+        "reachable to test them.",
     )

@@ -54,7 +54,7 @@ class ContainerBody(StrictSerializer):
     image = Text(
         required=False,
         allow_null=True,
-        help_text="Another image with the same release of etcd, such as a mirror.",
+        help_text="Another image with the same etcd version, such as a mirror.",
     )
     memory = Text(
         required=False,
@@ -70,8 +70,7 @@ class ContainerBody(StrictSerializer):
         child=Text(max_length=LONGEST_LABEL, allow_blank=True, allow_null=True),
         required=False,
         allow_null=True,
-        help_text="Labels of the containers. Those that are not named stay; null "
-        "removes one.",
+        help_text="Container labels. Omitted labels are kept; null removes a label.",
     )
 
 

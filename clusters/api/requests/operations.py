@@ -34,7 +34,8 @@ class RetryQuery(StrictSerializer):
 
     snapshot = serializers.BooleanField(
         default=True,
-        help_text="False: go on without the safety snapshot at which it stopped.",
+        help_text="False: continue without the safety snapshot at which the operation "
+        "stopped.",
     )
 
 

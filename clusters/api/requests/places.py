@@ -25,7 +25,7 @@ class PlaceBody(StrictSerializer):
 
 
 class KeyBody(StrictSerializer):
-    """Another key for a bucket."""
+    """A new access key for a bucket."""
 
     access_key = Text(max_length=200, help_text="Access key ID.")
     secret_key = Text(
@@ -51,5 +51,5 @@ class PlaceDeleteQuery(StrictSerializer):
         default="",
         allow_blank=True,
         max_length=100,
-        help_text="The name of the place again, as confirmation. Required.",
+        help_text="The destination's name again, as confirmation. Required.",
     )

@@ -37,35 +37,36 @@ class UploadQuery(StrictSerializer):
     name = Text(
         default="",
         allow_blank=True,
-        help_text="Name of the cluster that it is of. Default: uploaded.",
+        help_text="Name of the source cluster. Default: uploaded.",
     )
     accept = serializers.ChoiceField(
         choices=["member_database"],
         required=False,
-        help_text="Take a member's database or data directory, although it may lack "
-        "the newest writes.",
+        help_text="Accept a member's database or data directory, even though it may "
+        "lack the newest writes.",
     )
 
 
 class SnapshotBody(StrictSerializer):
-    """What can be changed about a snapshot."""
+    """Changes to a snapshot."""
 
     pinned = serializers.BooleanField(
-        help_text="Keep it whatever the cluster's rule says."
+        help_text="Keep the snapshot regardless of the retention rule."
     )
 
 
 class RestoreBody(StrictSerializer):
-    """Where a snapshot is restored: as a new cluster, or in place of what its own
-    cluster holds."""
+    """The restore target: a new cluster, or the source cluster (in place)."""
 
     name = Text(
-        default="", allow_blank=True, help_text="Name of a new cluster to make of it."
+        default="",
+        allow_blank=True,
+        help_text="Name of the new cluster to create from the snapshot.",
     )
     hosts = Texts(
         default=(),
-        help_text="Hosts of the new cluster. Default: those of the old one, if they "
-        "are there.",
+        help_text="Hosts of the new cluster. Default: those of the old cluster, if "
+        "they still exist.",
     )
     version = Text(
         required=False,
@@ -92,8 +93,8 @@ class RestoreBody(StrictSerializer):
     )
     in_place = Flag(
         default=False,
-        help_text="True: the snapshot's own cluster goes back to it. What it holds now "
-        "is kept for 7 days.",
+        help_text="True: restore the source cluster in place. Its current data is kept "
+        "for 7 days.",
     )
     confirm = Text(
         default="",
@@ -102,8 +103,9 @@ class RestoreBody(StrictSerializer):
     )
     raise_revision = Flag(
         default=True,
-        help_text="Count on far above the old revisions, so that clients with a watch "
-        "notice the restore. In place, or when the snapshot's cluster was deleted.",
+        help_text="Raise the revision far above the old ones, so that watching clients "
+        "notice the restore. Applies in place, or if the snapshot's cluster was "
+        "deleted.",
     )
 
     def new_cluster_settings(self) -> RestoreSettings:
@@ -131,34 +133,42 @@ class UndoBody(StrictSerializer):
 
 
 class RecoverBody(UndoBody):
-    """How to recover."""
+    """Recovery options."""
 
     accept = Texts(
         default=(),
-        help_text="`can_return`, if members that still have data will not come back; "
-        "`from_snapshot`, if no member has any, so that the newest snapshot is all.",
+        help_text="`can_return`, if members that still have data will not return; "
+        "`from_snapshot`, if no member has data and the newest snapshot must be used.",
     )
     hosts = Texts(
         default=(),
-        help_text="Where members go whose host is away. Default: the hosts with the "
-        "fewest members of the cluster.",
+        help_text="New hosts for members whose host is unreachable. Default: the hosts "
+        "with the fewest members of the cluster.",
     )
 
 
 class ScheduleBody(StrictSerializer):
-    """When snapshots are taken, and which are kept. What is left out stays."""
+    """The snapshot schedule and retention. Omitted fields are unchanged."""
 
     hours = Duration(
         unit=HOUR,
         required=False,
         allow_null=True,
-        help_text="Take one every so many hours, at most 720. A duration such as 1d "
-        "works too. Null: only on request.",
+        help_text="Hours between snapshots, at most 720, or a duration such as 1d. "
+        "Null: only on request.",
     )
-    hourly = Whole(required=False, help_text="Keep one of each of the last N hours.")
-    daily = Whole(required=False, help_text="The same of days.")
-    weekly = Whole(required=False, help_text="The same of weeks.")
+    hourly = Whole(
+        required=False, help_text="Keep one snapshot for each of the last N hours."
+    )
+    daily = Whole(
+        required=False,
+        help_text="Number of recent days for which one snapshot each is kept.",
+    )
+    weekly = Whole(
+        required=False,
+        help_text="Number of recent weeks for which one snapshot each is kept.",
+    )
     accept = Texts(
         required=False,
-        help_text="`snapshots_go`, to delete the snapshots that the refusal names.",
+        help_text="`snapshots_go`, to delete the snapshots that the error lists.",
     )

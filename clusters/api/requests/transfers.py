@@ -20,7 +20,7 @@ class ExportQuery(StrictSerializer):
 
 
 class ImportBody(StrictSerializer):
-    """A Compose file with etcd services, and what it leaves open."""
+    """A Compose file with etcd services, and the settings it does not specify."""
 
     compose = Text(max_length=LARGEST, help_text="Content of the Compose file (YAML).")
     env_file = Text(

@@ -15,7 +15,7 @@ from clusters.api.responses.operations import OperationRowAnswer
 
 
 class MarkAnswer(Answer):
-    """A lasting warning about a cluster, such as a dangerous release."""
+    """A lasting warning about a cluster, such as a dangerous version."""
 
     code = CharField()
     text = CharField()
@@ -40,13 +40,13 @@ class ClusterWarningAnswer(Answer):
         help_text="For example operation_paused, backup_overdue, destination_failing "
         "or copy_overdue."
     )
-    label = CharField(help_text="A short name for it.")  # type: ignore[assignment]
+    label = CharField(help_text=("A short name for the problem."))  # type: ignore[assignment]
     what = CharField()
     do = CharField()
 
 
 class VerdictAnswer(Answer):
-    """The state of a cluster: what, why and what to do."""
+    """The health of a cluster: state, cause and recommended action."""
 
     state = CharField(
         help_text="healthy, degraded, no_quorum, unreachable, creating, deleting or"
@@ -67,17 +67,17 @@ class VerdictAnswer(Answer):
 
 
 class NextActAnswer(Answer):
-    """What a person would best do next about a cluster."""
+    """The recommended next step for a cluster."""
 
     offer = CharField(
         help_text="How it is done: nothing, watch, resume, retry, accept, delete, "
         "adopt, replace, recover, start, raise_quota, "
         "free_space, clear_alarms, hosts, member or type (a command)."
     )
-    words = CharField(help_text="The act, as a short phrase.")
-    does = CharField(help_text="What it changes.")
+    words = CharField(help_text="The action, as a short phrase.")
+    does = CharField(help_text="The effect of the action.")
     commands = ListField(child=CharField(), help_text="Commands to type, in order.")
-    member = CharField(help_text="Member that it is about; otherwise empty.")
+    member = CharField(help_text="The affected member; otherwise empty.")
     operation = CharField(
         help_text="ID of the operation to watch or to retry; otherwise empty."
     )
@@ -102,7 +102,7 @@ class MemberAnswer(Answer):
         "joining."
     )
     why = CharField()
-    advice = CharField(help_text="What to do about it.")
+    advice = CharField(help_text="Recommended action.")
     cause = CharField(help_text="Why the member is down, as a code.")
     remedy = CharField(
         help_text="What the panel can do about it, as a code; otherwise empty."
@@ -196,28 +196,30 @@ class OldDataAnswer(Answer):
 
 
 class OutdatedAnswer(Answer):
-    """How the running members differ from an outdated definition."""
+    """How the running members differ from an outdated configuration."""
 
     differences = ListField(child=CharField())
     fingerprint = CharField(help_text="Send it to `adopt/` to adopt exactly these.")
 
 
 class ClusterAnswer(ClusterRowAnswer):
-    """A cluster: definition, state and how to connect."""
+    """A cluster: configuration, state and how to connect."""
 
-    generation = IntegerField(help_text="Increases with each change of the definition.")
+    generation = IntegerField(
+        help_text="Increases with each change of the configuration."
+    )
     replace_after = IntegerField(
         allow_null=True,
-        help_text="Minutes after which the panel replaces a lost member by itself. "
+        help_text="Minutes after which the panel replaces a lost member automatically. "
         "Null: only on request.",
     )
     free_space_days = IntegerField(
         allow_null=True,
-        help_text="Days after which the panel frees space by itself. "
-        "Null: only on request.",
+        help_text="Days between automatic compaction and defragmentation runs. Null: "
+        "only on request.",
     )
     old_data = OldDataAnswer(
-        many=True, help_text="What replaced members have left. Removed after a day."
+        many=True, help_text="Data of replaced members. Removed after a day."
     )
     created_by = CharField()
     token = CharField()
@@ -226,7 +228,7 @@ class ClusterAnswer(ClusterRowAnswer):
     cpus = CharField(help_text="CPU limit of each member; empty: none.")
     labels = DictField(
         child=CharField(),
-        help_text="Labels of the members' containers that somebody set.",
+        help_text="User-defined labels of the members' containers.",
     )
     bind_address = CharField()
     network = CharField()
@@ -256,12 +258,11 @@ class ClusterAnswer(ClusterRowAnswer):
     )
     drift = ListField(
         child=CharField(),
-        help_text="Differences from the definition, as steps of a plan.",
+        help_text="Differences from the configuration, as steps of a plan.",
     )
     can_align = BooleanField(
-        help_text="Somebody has changed etcd's member list by hand; `sync-members/` "
-        "makes it "
-        "and the definition agree."
+        help_text="etcd's member list was changed outside the panel; `sync-members/` "
+        "syncs it with the configuration."
     )
     outdated = OutdatedAnswer(allow_null=True)
     meeting = MeetingAnswer()
@@ -283,13 +284,13 @@ class SpaceAnswer(Answer):
     size = IntegerField(allow_null=True, help_text="Bytes.")
     in_use = IntegerField(allow_null=True, help_text="Bytes.")
     free = IntegerField(
-        allow_null=True, help_text="Bytes that defragmenting gives back."
+        allow_null=True, help_text="Bytes that defragmentation can reclaim."
     )
     quota = IntegerField(allow_null=True, help_text="Bytes. Null: no limit.")
     full_at = DateTimeField(
         allow_null=True,
-        help_text="When it is full at its present pace. Null if it does not grow "
-        "steadily.",
+        help_text="When the database will be full at its current growth rate. Null if "
+        "it does not grow steadily.",
     )
     outlook = CharField(help_text="The same as a sentence; otherwise empty.")
     compaction_note = CharField(

@@ -64,7 +64,7 @@ class StoreRowAnswer(Answer):
     usable = BooleanField(allow_null=True, help_text="Null until the first check.")
     code = CharField()
     reason = CharField(help_text="Why it cannot be used.")
-    cure = CharField(help_text="What to do about it.")
+    cure = CharField(help_text="Recommended action.")
     has_login = BooleanField(help_text="The panel logs in with a user and a password.")
     has_tls = BooleanField()
     anonymous = BooleanField(help_text="Anyone can get tokens through /new.")
@@ -92,9 +92,9 @@ class StoreAnswer(StoreRowAnswer):
 
 
 class GridCellAnswer(Answer):
-    """Whether a bootstrap mode works with a line of etcd releases."""
+    """Whether a bootstrap mode works with an etcd minor version."""
 
     mode = CharField()
-    version = CharField(help_text="The newest release of a line.")
+    version = CharField(help_text="The newest patch of the minor version.")
     code = CharField(help_text="Empty if it works.")
     reason = CharField(help_text="Why it does not work.")

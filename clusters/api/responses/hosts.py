@@ -12,7 +12,7 @@ from clusters.api.responses.base import Answer
 
 
 class OrphanAnswer(Answer):
-    """Something that this panel created and no cluster owns."""
+    """A resource that this panel created and no cluster owns."""
 
     kind = CharField(help_text="instance, volume or network.")
     name = CharField()
@@ -31,13 +31,13 @@ class HostAnswer(Answer):
     usable = BooleanField(allow_null=True, help_text="Null until the first check.")
     code = CharField()
     reason = CharField(help_text="Why it cannot be used.")
-    cure = CharField(help_text="What to do about it.")
+    cure = CharField(help_text="Recommended action.")
     engine = CharField()
     versions = ListField(
-        child=CharField(), help_text="etcd releases that the host has."
+        child=CharField(), help_text="etcd versions that the host has."
     )
     pullable = ListField(
-        child=CharField(), help_text="etcd releases that the host can pull."
+        child=CharField(), help_text="etcd versions that the host can pull."
     )
     default_version = CharField()
     image_repository = CharField()

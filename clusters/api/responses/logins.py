@@ -6,8 +6,8 @@ from clusters.api.responses.base import Answer
 
 
 class LoginAnswer(Answer):
-    """Who the panel is for a cluster."""
+    """The panel's etcd credentials for a cluster."""
 
-    user = CharField(help_text="User of etcd; empty if the panel has no login.")
-    reason = CharField(help_text="Why the login cannot be used; usually empty.")
+    user = CharField(help_text="etcd user; empty if the panel has no credentials.")
+    reason = CharField(help_text="Why the credentials cannot be used; usually empty.")
     cure = CharField(help_text="What to do.")

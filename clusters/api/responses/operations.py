@@ -39,7 +39,8 @@ class OperationRowAnswer(Answer):
         help_text="Since when it has been paused; its state is `running` meanwhile.",
     )
     paused_by = CharField(
-        help_text="Who paused it; etcdpanel if a member did not come back."
+        help_text="The user who paused the operation; etcdpanel if a member failed to "
+        "start."
     )
 
 
@@ -61,7 +62,7 @@ class StepAnswer(Answer):
     started_at = DateTimeField(allow_null=True)
     finished_at = DateTimeField(allow_null=True)
     member = CharField(
-        help_text="Whose turn it belongs to, where one member follows the other; "
+        help_text="The member that the step belongs to in a rolling operation; "
         "otherwise empty."
     )
 
@@ -82,15 +83,17 @@ class OperationAnswer(OperationRowAnswer):
     can_cancel = BooleanField()
     can_retry = BooleanField()
     can_skip_snapshot = BooleanField(
-        help_text="It stopped at its safety snapshot and changed nothing. A retry with "
-        "`?snapshot=false` goes on without one."
+        help_text="The operation stopped at its safety snapshot and changed nothing. A "
+        "retry with `?snapshot=false` continues without one."
     )
-    is_pausing = BooleanField(help_text="It will pause before the next member.")
+    is_pausing = BooleanField(
+        help_text="The operation will pause before the next member."
+    )
     can_pause = BooleanField()
     can_resume = BooleanField()
     how_far = CharField(
-        help_text="How many members are changed, as a sentence; empty where they do"
-        " not change one after the other."
+        help_text="Rollout progress, as a sentence; empty unless the operation changes "
+        "one member at a time."
     )
     latest_member = CharField(
         help_text="The member that `roll-back-member` rolls back; otherwise empty."

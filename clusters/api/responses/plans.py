@@ -74,7 +74,7 @@ class PlanAnswer(Answer):
 
 
 class ReserveAnswer(Answer):
-    """What the cluster survives at one moment."""
+    """Fault tolerance at one point in time."""
 
     voters = IntegerField()
     needed = IntegerField(help_text="Voters needed for a quorum.")
@@ -86,7 +86,7 @@ class ReserveAnswer(Answer):
 
 
 class LedgerAnswer(Answer):
-    """What the cluster survives before, during and after a change."""
+    """Fault tolerance before, during and after a change."""
 
     now = ReserveAnswer()
     during = ReserveAnswer()
@@ -101,26 +101,27 @@ class ReplacementAnswer(Answer):
     host = CharField()
     generation = IntegerField()
     is_lost = BooleanField()
-    continues = BooleanField(help_text="It continues an earlier attempt.")
+    continues = BooleanField(help_text="The request continues an earlier attempt.")
     ledger = LedgerAnswer()
     steps = PlannedStepAnswer(many=True)
     text = CharField(help_text="The steps, one per line.")
 
 
 class JudgedReplacementAnswer(ReplacementAnswer):
-    """The plan, and what stands against it."""
+    """The plan and its validation errors."""
 
     errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True), help_text="As the request would be refused."
+        child=FoundAnswer(many=True),
+        help_text="The errors that the real request would return.",
     )
 
 
 class StretchAnswer(Answer):
-    """One release on the way to another one."""
+    """One version on an upgrade or downgrade path."""
 
     version = CharField()
-    reason = CharField(help_text="Why it comes there.")
-    back = CharField(help_text="What leads back from it.")
+    reason = CharField(help_text="Why this version is on the path.")
+    back = CharField(help_text="How to roll back from this version.")
 
 
 class MemberChangeAnswer(Answer):
@@ -131,27 +132,28 @@ class MemberChangeAnswer(Answer):
         help_text="add, remove, resize, align, lead, stop, start, restart, configure, "
         "upgrade, downgrade, compact, defragment, clear_alarms or free_space."
     )
-    member = CharField(help_text="Member that it is about; otherwise empty.")
+    member = CharField(help_text="The affected member; otherwise empty.")
     generation = IntegerField()
     size = IntegerField(help_text="Voters afterwards.")
     joining = ListField(child=CharField(), help_text="New members.")
     leaving = ListField(child=CharField(), help_text="Members that are removed.")
     hosts = ListField(child=CharField(), help_text="Hosts of the new members.")
     ledger = LedgerAnswer()
-    seconds = IntegerField(
-        help_text="About how long it takes, once the images are there."
-    )
+    seconds = IntegerField(help_text="Estimated duration, excluding image pulls.")
     steps = PlannedStepAnswer(many=True)
     text = CharField(help_text="The steps, one per line.")
-    version = CharField(help_text="Release afterwards.")
-    way = StretchAnswer(many=True, help_text="Releases on the way to another one.")
+    version = CharField(help_text="Target version.")
+    way = StretchAnswer(
+        many=True, help_text="Versions on the upgrade or downgrade path."
+    )
 
 
 class JudgedMemberChangeAnswer(MemberChangeAnswer):
-    """The plan, and what stands against it."""
+    """The plan and its validation errors."""
 
     errors = DictField(  # type: ignore[assignment]
-        child=FoundAnswer(many=True), help_text="As the request would be refused."
+        child=FoundAnswer(many=True),
+        help_text="The errors that the real request would return.",
     )
 
 
@@ -168,7 +170,7 @@ class CheckLineAnswer(Answer):
     level = CharField(help_text="pass, note, warn or block.")
     host = CharField()
     text = CharField()
-    advice = CharField(help_text="What to do about it.")
+    advice = CharField(help_text="Recommended action.")
     data = DictField(child=JSONField())  # type: ignore[assignment]
 
 

@@ -20,7 +20,7 @@ class FilesAnswer(Answer):
 
 
 class ImportLineAnswer(Answer):
-    """A remark about one place in the file."""
+    """A note about one location in the file."""
 
     place = CharField(help_text="Such as `etcd1, etcd2: ports`; otherwise empty.")
     text = CharField()

@@ -23,7 +23,7 @@ KEY = OpenApiParameter(
     location=OpenApiParameter.HEADER,
     description="A repeated request with the same key returns the same operation.",
 )
-ACCEPTED = OpenApiResponse(AcceptedAnswer, "Accepted; a worker carries it out.")
+ACCEPTED = OpenApiResponse(AcceptedAnswer, "Accepted; a worker runs the operation.")
 
 
 def idempotency_key(request: Request) -> str:

@@ -18,7 +18,7 @@ class Check(ApiView):
 
     @extend_schema(
         operation_id="show_check",
-        summary="Show what a dry run found on the hosts",
+        summary="Show the host check results of a dry run",
         responses=CheckAnswer,
     )
     def get(self, request: Request, check_id: uuid.UUID) -> Response:

@@ -98,10 +98,10 @@ class Cluster(OneCluster):
 
     @extend_schema(
         operation_id="change_cluster",
-        summary="Change etcd options, containers, or what the panel does by itself",
-        description="Other `options`, and another `image`, `memory`, `cpus` or "
-        "`labels`, reach the members one after the other, which is an operation (202). "
-        "If a member does not come back, all is taken back.",
+        summary="Change etcd options, container settings or automatic maintenance",
+        description="Changes to `options`, `image`, `memory`, `cpus` or `labels` are "
+        "applied to one member at a time, as an operation (202). If a member fails to "
+        "start, all changes are rolled back.",
         parameters=[KEY],
         request=ChangeBody,
         responses={200: ClusterAnswer, 202: ACCEPTED},
@@ -137,7 +137,7 @@ class Space(OneCluster):
 
     @extend_schema(
         operation_id="show_space",
-        summary="Show how large the database is, and how it grew",
+        summary="Show the database size and its history",
         responses=SpaceAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
@@ -150,7 +150,7 @@ class Adopt(OneCluster):
 
     @extend_schema(
         operation_id="adopt_members",
-        summary="Update an outdated definition from the running members",
+        summary="Update an outdated configuration from the running members",
         description="Needed after `definition_outdated`, when the panel was restored "
         "from a backup. No member is restarted.",
         request=AdoptBody,
@@ -179,7 +179,7 @@ class AcceptId(OneCluster):
         request=AcceptIdBody,
         responses={
             200: OpenApiResponse(
-                ClusterAnswer, "The cluster. Its verdict is from the last check."
+                ClusterAnswer, "The cluster. Its health summary is from the last check."
             )
         },
     )

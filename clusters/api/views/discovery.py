@@ -103,7 +103,7 @@ class Modes(ApiView):
 
     @extend_schema(
         operation_id="list_modes",
-        summary="List bootstrap modes and the etcd releases that support them",
+        summary="List bootstrap modes and the etcd versions that support them",
         responses=page_of(GridCellAnswer),
     )
     def get(self, request: Request) -> Response:

@@ -31,8 +31,8 @@ class ClusterLogin(OneCluster):
     @extend_schema(
         operation_id="set_credentials",
         summary="Set the panel's etcd credentials",
-        description="For clusters with authentication on (`etcdctl auth enable`). The "
-        "login is tried first; if etcd refuses it, nothing changes.",
+        description="For clusters with authentication enabled (`etcdctl auth enable`). "
+        "The credentials are tested first; if etcd rejects them, nothing changes.",
         request=LoginBody,
         responses=LoginAnswer,
     )
@@ -46,7 +46,7 @@ class ClusterLogin(OneCluster):
     @extend_schema(
         operation_id="remove_credentials",
         summary="Remove the panel's etcd credentials",
-        responses={204: OpenApiResponse(description="Forgotten.")},
+        responses={204: OpenApiResponse(description="The credentials were removed.")},
     )
     def delete(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)

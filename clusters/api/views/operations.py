@@ -93,7 +93,7 @@ class Resume(ApiView):
     @extend_schema(
         operation_id="resume_operation",
         summary="Resume a paused operation",
-        description="A member that did not come back is tried again.",
+        description="A member that failed to start is retried.",
         request=None,
         responses={202: ACCEPTED},
     )
@@ -108,8 +108,8 @@ class TakeBack(ApiView):
     @extend_schema(
         operation_id="roll_back_member",
         summary="Roll back one member in a paused operation",
-        description="`latest_member` gets its earlier options or release again; then "
-        "the operation is paused as before. To roll back all members, cancel it.",
+        description="Returns `latest_member` to its previous options or version; the "
+        "operation then stays paused. To roll back all members, cancel the operation.",
         request=None,
         responses={202: ACCEPTED},
     )
@@ -123,7 +123,7 @@ class Dismiss(ApiView):
 
     @extend_schema(
         operation_id="dismiss_operation",
-        summary="Dismiss a failed operation from the first page",
+        summary="Dismiss a failed operation from the home page",
         request=None,
         responses=OperationAnswer,
     )

@@ -35,10 +35,12 @@ class Places(ApiView):
     @extend_schema(
         operation_id="add_destination",
         summary="Add a backup destination",
-        description="A worker opens it at once, lists what lies there and copies all "
-        "snapshots of the panel there, now and from then on.",
+        description="A worker checks the destination immediately, lists its contents, "
+        "and copies all existing and future snapshots to it.",
         request=PlaceBody,
-        responses={201: OpenApiResponse(PlaceAnswer, "Added; a worker opens it.")},
+        responses={
+            201: OpenApiResponse(PlaceAnswer, "Added; a worker checks the destination.")
+        },
     )
     def post(self, request: Request) -> Response:
         asked(request, NoQuery)
@@ -101,7 +103,9 @@ class LookAtPlace(ApiView):
         request=None,
         responses={
             202: OpenApiResponse(
-                PlaceAnswer, "The state before. `looked_at` changes when it is done."
+                PlaceAnswer,
+                "The state before the check. `looked_at` changes when the check is "
+                "done.",
             )
         },
     )
@@ -118,10 +122,12 @@ class Fetch(ApiView):
     @extend_schema(
         operation_id="fetch_snapshot",
         summary="Copy a snapshot from a backup destination to the panel's disk",
-        description="A restore does so by itself; a download needs it first.",
+        description="A restore does this automatically; a download requires it first.",
         request=None,
         responses={
-            202: OpenApiResponse(SnapshotAnswer, "`is_here` is true when it is done.")
+            202: OpenApiResponse(
+                SnapshotAnswer, "`is_here` is true when the copy is complete."
+            )
         },
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:

@@ -86,7 +86,7 @@ class Schedule(OneCluster):
 
     @extend_schema(
         operation_id="show_snapshot_schedule",
-        summary="Show when snapshots are taken and which are kept",
+        summary="Show the snapshot schedule and retention",
         responses=ScheduleAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
@@ -95,7 +95,7 @@ class Schedule(OneCluster):
 
     @extend_schema(
         operation_id="change_snapshot_schedule",
-        summary="Change when snapshots are taken and which are kept",
+        summary="Change the snapshot schedule and retention",
         request=ScheduleBody,
         responses=ScheduleAnswer,
     )
@@ -136,7 +136,7 @@ class Snapshot(ApiView):
 
     @extend_schema(
         operation_id="change_snapshot",
-        summary="Pin a snapshot, or let it go with the others",
+        summary="Pin or unpin a snapshot",
         request=SnapshotBody,
         responses=SnapshotAnswer,
     )
@@ -151,7 +151,7 @@ class Snapshot(ApiView):
         operation_id="delete_snapshot",
         summary="Delete a snapshot",
         parameters=[SnapshotDeleteQuery],
-        responses={204: OpenApiResponse(description="Its files go in a moment.")},
+        responses={204: OpenApiResponse(description="The files are deleted shortly.")},
     )
     def delete(self, request: Request, snapshot_id: uuid.UUID) -> Response:
         accept = asked(request, SnapshotDeleteQuery)["accept"].split(",")
@@ -165,8 +165,8 @@ class Prove(ApiView):
     @extend_schema(
         operation_id="verify_snapshot",
         summary="Verify a snapshot by a test restore",
-        description="A member is started on it for a moment, and what it holds is "
-        "compared with what the cluster held.",
+        description="Starts a temporary member from the snapshot and compares its data "
+        "with the cluster's data at the time of the snapshot.",
         parameters=[KEY],
         request=None,
         responses={202: ACCEPTED},
@@ -183,8 +183,8 @@ class Restore(ApiView):
     @extend_schema(
         operation_id="restore_snapshot",
         summary="Restore a snapshot",
-        description="As a new cluster (`name`), or in place of what its own cluster "
-        "holds now (`in_place` and `confirm`).",
+        description="As a new cluster (`name`), or in place, replacing the source "
+        "cluster's current data (`in_place` and `confirm`).",
         parameters=[KEY],
         request=RestoreBody,
         responses={202: ACCEPTED},
@@ -231,9 +231,9 @@ class Recover(OneCluster):
 
     @extend_schema(
         operation_id="recover_cluster",
-        summary="Recover a cluster that has lost most of its members for good",
-        description="What the surviving members have is saved first. Then all members "
-        "are made anew with it.",
+        summary="Recover a cluster that has permanently lost its quorum",
+        description="Saves the data of the surviving members, then recreates all "
+        "members from it.",
         parameters=[KEY],
         request=RecoverBody,
         responses={202: ACCEPTED},
@@ -255,7 +255,8 @@ class File(ApiView):
     @extend_schema(
         operation_id="download_snapshot",
         summary="Download the file of a snapshot",
-        description="For whoever may change clusters: it contains all their data.",
+        description="Requires the Operator or Admin role: the file contains all of the "
+        "cluster's data.",
         responses={
             (200, "application/octet-stream"): OpenApiResponse(
                 OpenApiTypes.BINARY, "The file, for `etcdutl snapshot restore`."

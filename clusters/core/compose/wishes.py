@@ -230,8 +230,8 @@ def _one_kind(
             )
         else:
             text = say(
-                "The panel chooses the ports in place of {inside}: the file does not"
-                " name a different one for every member.",
+                "The panel will choose other ports instead of {inside}: the file does "
+                "not set a different one for each member.",
                 inside=usual,
             )
         notes.change(peer.service.name, "ports", text)
@@ -281,8 +281,8 @@ def _address(members: Sequence[Peer], notes: Notes) -> str:
         )
         if not notes.capabilities.networks:
             text = say(
-                "Members listen on {address} only, not on every address of the host:"
-                " there is no TLS and no login.",
+                "Members listen only on {address}, not on every address of the host, "
+                "because there is no TLS and no authentication.",
                 address=LOOPBACK,
             )
         notes.change(peer.service.name, "ports", text)

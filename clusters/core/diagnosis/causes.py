@@ -230,7 +230,7 @@ DATA_CAUSES = (
         "data_not_a_folder",
         r"(?P<path>\S+): not a directory",
         say("{path} is not a folder.", path=""),
-        say("Remove that file, or choose another place for the data."),
+        say("Remove that file, or choose another data directory."),
     ),
     Cause(
         "data_not_writable",

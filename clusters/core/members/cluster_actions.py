@@ -12,7 +12,7 @@ from clusters.core.members.declaration import Argument, ClusterAction, PageText
 from clusters.core.request_fields import FieldKind
 from clusters.core.text import say
 
-_DATA_KEPT = say("Data that is still there is kept for a day.")
+_DATA_KEPT = say("Any remaining data is kept for a day.")
 _SNAPSHOT = Argument(
     name="snapshot",
     kind=FieldKind.FLAG,
@@ -25,7 +25,7 @@ _SNAPSHOT = Argument(
 _PAUSE_ON_FAILURE = Argument(
     name="pause_on_failure",
     kind=FieldKind.FLAG,
-    label=say("If a member does not come back, pause and let me decide"),
+    label=say("If a member fails to start, pause and let me decide"),
     help=say("If a member does not start, pause instead of rolling back all members."),
 )
 _VERSION_ARGUMENTS = (
@@ -249,7 +249,7 @@ CLUSTER_ACTIONS = (
         url_name="cluster_align",
         body_name="AlignBody",
         label=say("Sync the member list…"),
-        summary=say("Make etcd's member list and the configuration agree."),
+        summary=say("Sync etcd's member list and the configuration."),
         details=say("Use it after members were added or removed with etcdctl."),
         examples=("shop --dry-run", "shop --keep"),
         arguments=(
@@ -319,7 +319,7 @@ CLUSTER_ACTIONS = (
         body_name="ReleaseBody",
         may_need_confirm=True,
         label=say("Upgrade…"),
-        summary=say("Upgrade all members, one after the other."),
+        summary=say("Upgrade all members, one at a time."),
         details=say("One minor version at a time. A dry run lists the upgrade path."),
         examples=("shop --dry-run", "shop 3.6.17 --wait"),
         arguments=_VERSION_ARGUMENTS,
@@ -341,7 +341,7 @@ CLUSTER_ACTIONS = (
         body_name="ReleaseBody",
         may_need_confirm=True,
         label=say("Downgrade…"),
-        summary=say("Downgrade all members, one after the other."),
+        summary=say("Downgrade all members, one at a time."),
         details=say("One minor version at a time, down to 3.5."),
         examples=("shop --dry-run", "shop 3.5.36 --wait"),
         arguments=_VERSION_ARGUMENTS,
@@ -362,7 +362,7 @@ CLUSTER_ACTIONS = (
         url_name="cluster_restart",
         may_need_confirm=True,
         label=say("Restart all members…"),
-        summary=say("Restart all members, one after the other."),
+        summary=say("Restart all members, one at a time."),
         examples=("shop --wait",),
         page=PageText(
             title=say("Restart all members of {name}?"),
@@ -385,8 +385,8 @@ CLUSTER_ACTIONS = (
         page=PageText(
             title=say("Compact and defragment {name}?"),
             description=say(
-                "Old revisions are dropped, then each member is defragmented, "
-                "one after the other, and the alarm is cleared."
+                "Compacts old revisions, defragments one member at a time, then clears "
+                "the alarm."
             ),
             button=say("Compact and defragment"),
             icon="disk",
@@ -398,7 +398,7 @@ CLUSTER_ACTIONS = (
         path="compact/",
         url_name="cluster_compact",
         label=say("Compact…"),
-        summary=say("Drop old revisions of a cluster."),
+        summary=say("Compact a cluster's old revisions."),
         details=say("Clients can no longer read them."),
         examples=("shop",),
         page=PageText(
@@ -417,13 +417,13 @@ CLUSTER_ACTIONS = (
         path="defragment/",
         url_name="cluster_defragment",
         label=say("Defragment…"),
-        summary=say("Defragment all members, one after the other."),
+        summary=say("Defragment all members, one at a time."),
         examples=("shop --wait",),
         page=PageText(
             title=say("Defragment {name}?"),
             description=say(
-                "One member after the other, the leader last. "
-                "Each pauses while its file is rewritten."
+                "Members are defragmented one at a time, the leader last. Each pauses "
+                "while its database file is rewritten."
             ),
             button=say("Defragment"),
             icon="rows",

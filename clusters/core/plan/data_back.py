@@ -39,7 +39,7 @@ def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     found = those_there(spec, observed)
     there = [m for m in found if m.name in stopped]
     kept = [m for m in spec.about if _has_data(spec, m, observed)]
-    cause = say("the change is taken back")
+    cause = say("rolling back the change")
     started = [member for member in kept if not member.is_stopped]
     awaited = started if len(started) >= quorum(spec.size) else []
     dropped = [
@@ -50,7 +50,10 @@ def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         if not old.since
     ]
     gone = [on(member, StepKind.REMOVE_MEMBER, cause) for member in there]
-    waits = [on(m, StepKind.AWAIT_MEMBER, say("it must serve again")) for m in awaited]
+    waits = [
+        on(m, StepKind.AWAIT_MEMBER, say("the member must serve again"))
+        for m in awaited
+    ]
     policies = restart_policy_steps(spec, kept)
     return in_phases((gone, *start_phases(kept), policies, dropped, waits))
 

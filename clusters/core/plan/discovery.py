@@ -27,7 +27,7 @@ def checking_steps(spec: ClusterSpec) -> Iterator[Step]:
         yield Step(
             kind=StepKind.CHECK_DISCOVERY,
             target=place_of(spec),
-            cause=say("members find one another there"),
+            cause=say("members discover one another there"),
         )
 
 
@@ -85,7 +85,7 @@ def dns_repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[S
         return
     if host.dns is None and (host.dns_image or host.old_dns_image):
         yield _dns(spec, StepKind.CREATE_DNS, say("the name server is missing"))
-        yield _dns(spec, StepKind.START_DNS, say("not started"))
+        yield _dns(spec, StepKind.START_DNS, say("needs to be started"))
     elif host.dns is not None and host.dns.state == RunState.EXITED:
         yield _dns(spec, StepKind.START_DNS, say("the name server stopped"))
 
@@ -121,7 +121,11 @@ def _dns_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
         )
     if seen is None or seen.dns is None:
         yield _dns(spec, StepKind.CREATE_DNS, say("members look up SRV records there"))
-    yield _dns(spec, StepKind.START_DNS, say("it must answer before members start"))
+    yield _dns(
+        spec,
+        StepKind.START_DNS,
+        say("the name server must answer before members start"),
+    )
     yield _dns(spec, StepKind.AWAIT_DNS, say("every record must be correct"))
 
 

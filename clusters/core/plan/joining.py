@@ -16,7 +16,7 @@ def image_steps(
     if seen is None or seen.image is None:
         cause = say("{host} does not have the image", host=host)
         if not spec.capabilities.images:
-            cause = say("{host} does not have it", host=host)
+            cause = say("not installed on {host}", host=host)
         yield Step(
             kind=StepKind.PULL_IMAGE, target=spec.version, host=host, cause=cause
         )
@@ -25,19 +25,19 @@ def image_steps(
 def entering_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     """All that is left to do for a new member, whether it has joined already or not."""
     if member.waits_to_join:
-        yield on(member, StepKind.CREATE_VOLUME, say("it stores the new member's data"))
-        cause = say("it learns the data before it votes")
+        yield on(member, StepKind.CREATE_VOLUME, say("stores the new member's data"))
+        cause = say("joins as a learner to copy the data")
         yield on(member, StepKind.JOIN_CLUSTER, cause)
-    yield on(member, StepKind.CREATE_MEMBER, say("does not exist yet"))
-    yield on(member, StepKind.START_MEMBER, say("not started"))
+    yield on(member, StepKind.CREATE_MEMBER, say("needs to be created"))
+    yield on(member, StepKind.START_MEMBER, say("needs to be started"))
     yield from joining_steps(spec, member)
 
 
 def joining_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     """What is left to do for a learner that was started."""
-    cause = say("it votes once it has copied the data")
+    cause = say("becomes a voter once it has caught up")
     yield on(member, StepKind.PROMOTE_MEMBER, cause)
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it votes")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)
-    yield on(member, StepKind.AWAIT_MEMBER, say("it must serve"))
+    yield on(member, StepKind.AWAIT_MEMBER, say("the member must serve"))

@@ -65,7 +65,7 @@ def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         Step(
             kind=StepKind.REMOVE_STRANGER,
             target=identity,
-            cause=say("it is not in the cluster's definition"),
+            cause=say("not in the cluster's configuration"),
         )
         for identity in spec.strangers
     )
@@ -126,20 +126,22 @@ def _leaving(
     spec: ClusterSpec, observed: ObservedCluster, *, is_way_back: bool = False
 ) -> Iterator[Step]:
     """etcd ends a member that it forgets: its engine must not start it again."""
-    cause = say("it is removed from the cluster")
+    cause = say("the member is being removed")
     if is_way_back:
-        cause = say("the change is taken back")
+        cause = say("rolling back the change")
     for member in spec.about:
         host = observed.hosts.get(member.host)
         is_there = host is not None and host.facts.usable
-        yield on(member, StepKind.HAND_OVER, say("writes then pause for less time"))
+        yield on(member, StepKind.HAND_OVER, say("shortens the pause in writes"))
         if is_there and spec.capabilities.restarts_members:
             yield on(member, StepKind.UNSET_RESTART_POLICY, cause)
         yield on(member, StepKind.LEAVE_CLUSTER, cause)
         if is_there:
             yield on(member, StepKind.REMOVE_MEMBER, cause)
         if is_there and is_way_back and member.role == Role.LEARNER:
-            yield on(member, StepKind.REMOVE_VOLUME, say("it never voted"))
+            yield on(
+                member, StepKind.REMOVE_VOLUME, say("the member never became a voter")
+            )
         yield on(member, StepKind.FORGET_MEMBER, cause)
     if spec.about or any(not member.counts for member in spec.peers):
         yield from dns_renewal_steps(spec, observed)
@@ -147,7 +149,7 @@ def _leaving(
 
 def _stopping(member: MemberSpec) -> Iterator[Step]:
     if member.role == Role.VOTER:
-        yield on(member, StepKind.HAND_OVER, say("writes then pause for less time"))
+        yield on(member, StepKind.HAND_OVER, say("shortens the pause in writes"))
     yield on(member, StepKind.STOP_MEMBER, say("requested"))
 
 
@@ -160,7 +162,7 @@ def _starting(
         yield on(member, StepKind.CREATE_MEMBER, say("missing, but its data is intact"))
     start, wait = how_to_start(member)
     yield on(member, start, cause)
-    yield on(member, wait, say("it must serve again"))
+    yield on(member, wait, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)

@@ -24,7 +24,10 @@ def plan_clean_up(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
             kind=StepKind.REMOVE_OLD_DATA,
             target=old.volume,
             host=old.host,
-            cause=say("{member} was replaced long enough ago", member=old.member),
+            cause=say(
+                "the retention period for the old data of {member} has ended",
+                member=old.member,
+            ),
         )
         for old in spec.old_data
     )

@@ -166,18 +166,18 @@ def _member_steps(
     instance = seen.instances.get(spec.instance(member)) if seen else None
     if instance is None:
         if spec.snapshot and member.role == Role.VOTER:
-            cause = say("it holds the data of the snapshot")
+            cause = say("holds the snapshot's data")
             yield on(member, StepKind.RESTORE_DATA, cause)
         elif seen is None or spec.volume(member) not in seen.volumes:
-            yield on(member, StepKind.CREATE_VOLUME, say("it stores the member's data"))
-        yield on(member, StepKind.CREATE_MEMBER, say("does not exist yet"))
+            yield on(member, StepKind.CREATE_VOLUME, say("stores the member's data"))
+        yield on(member, StepKind.CREATE_MEMBER, say("needs to be created"))
     elif spec.bootstrap in BY_REGISTRY and instance.state == RunState.CREATED:
         # An earlier attempt made it, with a token that is spent.
-        yield on(member, StepKind.CREATE_MEMBER, say("it needs the new token"))
+        yield on(member, StepKind.CREATE_MEMBER, say("needs the new token"))
     if member.role == Role.PROXY:
         return  # started when the cluster has formed
     if instance is None or instance.state != RunState.RUNNING:
-        cause = say("not running") if instance else say("not started")
+        cause = say("not running") if instance else say("needs to be started")
         yield on(member, StepKind.START_MEMBER, cause)
 
 
@@ -250,7 +250,7 @@ def _back(
         yield from joining_steps(spec, member)
         return
     if is_awaited:
-        yield on(member, wait, say("it must serve again"))
+        yield on(member, wait, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)

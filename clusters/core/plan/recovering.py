@@ -36,7 +36,7 @@ def recovered(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
 
 def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """A restore, after a check of the hosts that members move to."""
-    cause = say("members whose host is away go there")
+    cause = say("new host for members whose host is unreachable")
     checks = [
         Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
         for host in _new_hosts(spec)

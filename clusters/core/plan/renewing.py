@@ -63,7 +63,7 @@ def plan_as_before(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def steps_as_before(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    cause = say("the change is taken back")
+    cause = say("rolling back the change")
     for host in dict.fromkeys(member.host for member in spec.about):
         yield from image_steps(spec, host, observed)
     for member in spec.about:
@@ -71,7 +71,7 @@ def steps_as_before(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[St
 
 
 def _rounds(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    cause = say("it starts with the new settings")
+    cause = say("applying the new settings")
     for number in range(len(spec.rounds)):
         for member in spec.about:
             seen = observed if number == 0 else None
@@ -79,7 +79,7 @@ def _rounds(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
         yield Step(
             kind=StepKind.KEEP_OPTIONS,
             target=spec.name,
-            cause=say("all members have them"),
+            cause=say("all members use these settings"),
         )
 
 
@@ -92,15 +92,17 @@ def renewing_steps(
     """Without `observed` the member is there: an earlier step has made it."""
     if observed is None or _is_there(spec, member, observed):
         if member.role == Role.VOTER and not member.is_stopped:
-            yield on(member, StepKind.HAND_OVER, say("writes then pause for less time"))
+            yield on(member, StepKind.HAND_OVER, say("shortens the pause in writes"))
         yield on(member, StepKind.STOP_MEMBER, cause)
-        yield on(member, StepKind.REMOVE_MEMBER, say("it is made anew with its data"))
+        yield on(
+            member, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")
+        )
     yield on(member, StepKind.CREATE_MEMBER, cause)
     if member.is_stopped:
         return
     start, wait = how_to_start(member)
     yield on(member, start, cause)
-    yield on(member, wait, say("it must serve again"))
+    yield on(member, wait, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield on(member, StepKind.SET_RESTART_POLICY, cause)

@@ -63,7 +63,7 @@ def next_volume(name: str) -> str:
 def _checked(
     spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> Iterator[Step]:
-    cause = say("the others must have a quorum without it")
+    cause = say("the other members must keep a quorum")
     yield on(member, StepKind.CHECK_MEMBER, cause)
     yield from replacement_steps(spec, member, observed)
 
@@ -74,7 +74,7 @@ def replacement_steps(
     """The old one leaves, whatever is left of it, and the new one enters."""
     yield from image_steps(spec, member.host, observed)
     if member.waits_to_join:
-        yield on(member, StepKind.REMOVE_MEMBER, say("a new member takes its place"))
+        yield on(member, StepKind.REMOVE_MEMBER, say("a new member replaces it"))
         cause = say("etcd adds a member only after the old one has left")
         yield on(member, StepKind.LEAVE_CLUSTER, cause)
     yield from entering_steps(spec, member)

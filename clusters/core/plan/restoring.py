@@ -39,7 +39,7 @@ def plan_proof(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         kind=StepKind.PROVE_SNAPSHOT,
         target=spec.name,
         host=next(usable, spec.hosts[0]),
-        cause=say("only what was restored once is a backup"),
+        cause=say("verifying that the snapshot can be restored"),
     )
     return in_turn([step])
 
@@ -107,7 +107,7 @@ def restore_phases(
         cause = say("the previous restore kept volumes, but no snapshot")
         yield [_on_cluster(spec, StepKind.SAVE_EARLIER_DATA, cause)]
     yield from _networks(spec, observed)
-    cause = say("it holds the data of the snapshot")
+    cause = say("holds the snapshot's data")
     restores = [on(member, StepKind.RESTORE_DATA, cause) for member in spec.voters]
     saving = _stop_and_save(spec, observed)
     yield from (*saving, restores) if spec.snapshot == OWN else (restores, *saving)
@@ -127,7 +127,7 @@ def _stop_and_save(
     # a new leader and for open watches.
     cause = say("writes must stop before the data is saved")
     yield [on(m, StepKind.REMOVE_MEMBER, cause) for m in those_there(spec, observed)]
-    cause = say("the most advanced member has every write that is left")
+    cause = say("the most up-to-date member has all surviving writes")
     yield [_on_cluster(spec, StepKind.RESCUE_DATA, cause)]
 
 
@@ -168,9 +168,9 @@ def those_there(spec: ClusterSpec, observed: ObservedCluster) -> list[MemberSpec
 
 def start_phases(members: Collection[MemberSpec]) -> Iterator[list[Step]]:
     """Create members on existing volumes; start those that no user has stopped."""
-    cause = say("does not exist yet")
+    cause = say("needs to be created")
     yield [on(member, StepKind.CREATE_MEMBER, cause) for member in members]
-    cause = say("not started")
+    cause = say("needs to be started")
     yield [on(m, StepKind.START_MEMBER, cause) for m in members if not m.is_stopped]
 
 

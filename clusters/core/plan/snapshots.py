@@ -12,7 +12,7 @@ from clusters.core.text import say
 
 
 def plan_snapshot(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
-    cause = say("what the cluster holds is to be kept")
+    cause = say("backing up the cluster's data")
     return in_turn([Step(kind=StepKind.TAKE_SNAPSHOT, target=spec.name, cause=cause)])
 
 
@@ -24,5 +24,5 @@ def with_copy_first(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpe
 def copy_steps(spec: ClusterSpec) -> Iterator[Step]:
     """What comes before the first change."""
     if spec.copies_first:
-        cause = say("nothing else leads back")
+        cause = say("needed for rollback")
         yield Step(kind=StepKind.COPY_FIRST, target=spec.name, cause=cause)

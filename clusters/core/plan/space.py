@@ -36,12 +36,12 @@ def _compacting(spec: ClusterSpec) -> Iterator[Step]:
 
 
 def _defragmenting(spec: ClusterSpec) -> Iterator[Step]:
-    cause = say("its file keeps the space that is free")
+    cause = say("reclaiming unused space in the database file")
     for member in spec.about:
         yield on(member, StepKind.DEFRAGMENT, cause)
 
 
 def _clearing(spec: ClusterSpec) -> Iterator[Step]:
-    cause = say("etcd refuses writes as long as there is one")
+    cause = say("etcd refuses writes while an alarm is active")
     yield Step(kind=StepKind.CLEAR_ALARMS, target=spec.name, cause=cause)
     yield verify_writes(spec)

@@ -37,7 +37,7 @@ def plan_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     prepare = Step(
         kind=StepKind.PREPARE_DOWNGRADE,
         target=spec.name,
-        cause=say("an older release must be able to read the data"),
+        cause=say("an older version must be able to read the data"),
     )
     members = _members(spec, observed)
     return in_turn((*_before(spec, observed), prepare, *members, _kept(spec)))
@@ -66,7 +66,7 @@ def _before(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
 
 
 def _members(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    cause = say("it starts with etcd {version}", version=spec.version)
+    cause = say("switching to etcd {version}", version=spec.version)
     for member in spec.about:
         yield from renewing_steps(spec, member, observed, cause)
 
@@ -75,5 +75,5 @@ def _kept(spec: ClusterSpec) -> Step:
     return Step(
         kind=StepKind.KEEP_VERSION,
         target=spec.name,
-        cause=say("all members have it"),
+        cause=say("all members run this version"),
     )

@@ -211,7 +211,7 @@ def _stalled(reader: _Reader) -> BackendError:
 def _too_large(url: str, most: int) -> BackendError:
     return BackendError(
         say(
-            "{url} is larger than {size} MB, which no release of etcd is.",
+            "{url} is larger than {size} MB, too large for an etcd release.",
             url=url,
             size=most // 1024**2,
         ),

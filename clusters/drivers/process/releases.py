@@ -235,7 +235,7 @@ def _counted(come: Iterable[Piece], progress: Progress) -> Iterator[bytes]:
 def _turned_off(version: Version) -> BackendError:
     return BackendError(
         say(
-            "etcd {version} is not on this machine, and the panel may not fetch it.",
+            "etcd {version} is not on this machine, and downloads are disabled.",
             version=str(version),
         ),
         code="releases_turned_off",
@@ -250,7 +250,7 @@ def _no_release(version: Version, address: str) -> BackendError:
     return BackendError(
         say("There is no etcd {version} at {url}.", version=str(version), url=address),
         code="release_not_found",
-        advice=say("Choose another release."),
+        advice=say("Choose another version."),
     )
 
 
@@ -263,13 +263,13 @@ def _no_archive(version: Version) -> BackendError:
             processor=platform.machine(),
         ),
         code="release_wrong_platform",
-        advice=say("Choose another release, or build it and install it yourself."),
+        advice=say("Choose another version, or build and install this one yourself."),
     )
 
 
 def _no_sums(url: str) -> BackendError:
     return BackendError(
-        say("{url} is not a list of checksums of etcd.", url=url),
+        say("{url} is not an etcd checksum list.", url=url),
         code="release_invalid",
         advice=_CHECK,
     )
@@ -292,6 +292,6 @@ def _does_not_run(version: Version, url: str) -> BackendError:
         ),
         code="release_invalid",
         advice=say(
-            "The panel's data folder may be on a disk that starts no programs (noexec)."
+            "The panel's data folder may be on a file system mounted with noexec."
         ),
     )

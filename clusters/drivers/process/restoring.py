@@ -48,9 +48,9 @@ def tool_of(binaries: Sequence[Binary]) -> Path:
     found = next((b.path.with_name(TOOL) for b in with_tool(binaries)), None)
     if found is None:
         raise BackendError(
-            say("There is no etcdutl beside any etcd of this machine."),
+            say("No etcd installation on this machine includes etcdutl."),
             code="no_etcdutl",
-            advice=say("Install etcd 3.5 or newer, which brings it."),
+            advice=say("Install etcd 3.5 or newer, which includes etcdutl."),
         )
     return found
 

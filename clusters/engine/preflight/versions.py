@@ -35,7 +35,7 @@ def version_findings(spec: ClusterSpec) -> Iterator[Finding]:
         yield Finding(code=advisory.code, level=FindingLevel.NOTE, text=advisory.text)
     if known := newest_known(version):
         text = say(
-            "etcd {version} is newer than the releases that this panel knows "
+            "etcd {version} is newer than the versions that this panel knows "
             "({known}). It is treated like the newest of them.",
             version=spec.version,
             known=str(known),

@@ -23,7 +23,7 @@ class KeepOptions(Handler):
     """The definition follows the members, which all have the options by now."""
 
     def judge(self, job: Job, seen: None) -> Outcome | None:
-        return Done(message=say("all members have them"))
+        return Done(message=say("all members use these settings"))
 
 
 class CheckChange(Handler):

@@ -107,12 +107,13 @@ def _other_release(job: Job, found: str) -> Failed:
     return Failed(
         code="image_version_differs",
         why=say(
-            "{name} runs etcd {found}, not {version}: the image has another release.",
+            "{name} runs etcd {found}, not {version}: the image contains a different "
+            "version.",
             name=job.member.name,
             found=found,
             version=job.spec.version,
         ),
-        advice=say("Name an image of the present release, or ask for an upgrade."),
+        advice=say("Specify an image with the current version, or request an upgrade."),
     )
 
 

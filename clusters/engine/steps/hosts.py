@@ -22,4 +22,4 @@ class ForgetCluster(Handler):
     """The definition and its ports; the journal removes them with the record."""
 
     def judge(self, job: Job, seen: object) -> Outcome | None:
-        return Done(message=say("the definition was deleted and its ports released"))
+        return Done(message=say("the configuration was deleted and its ports released"))

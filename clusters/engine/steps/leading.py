@@ -17,12 +17,12 @@ class MoveLeader(Handler):
     def judge(self, job: Job, seen: Listed) -> Outcome | None:
         name, chosen = job.member.name, seen.by_name.get(job.member.name, 0)
         if chosen and seen.leader == chosen:
-            return Done(message=say("{name} leads", name=name))
+            return Done(message=say("{name} is the leader", name=name))
         if chosen in seen.serving:
             return None
         return Failed(
             code="member_down",
-            why=say("{name} is not serving, so it cannot lead.", name=name),
+            why=say("{name} is not serving, so it cannot be the leader.", name=name),
             advice=say("Start it first, or choose another member."),
         )
 
@@ -42,9 +42,9 @@ class HandOver(Handler):
     def judge(self, job: Job, seen: Listed | None) -> Outcome | None:
         name = job.member.name
         if seen is None or seen.leader != seen.by_name.get(name, 0):
-            return Done(message=say("{name} does not lead", name=name))
+            return Done(message=say("{name} is not the leader", name=name))
         if _successor(job, seen) is None:
-            return Done(message=say("nobody else can lead"))
+            return Done(message=say("no other member can become the leader"))
         return None
 
     def act(self, job: Job, seen: Listed | None) -> None:

@@ -23,13 +23,15 @@ def shut_out(spec: ClusterSpec, said: MemberReport) -> BackendError | None:
         return login_refused(login) if login else login_needed()
     if said.error == NO_LEADER:
         return without_quorum()
-    text = say("{name} has not answered the login yet.", name=said.endpoint)
+    text = say(
+        "{name} has not answered the authentication request yet.", name=said.endpoint
+    )
     return Unavailable(text, code=UNANSWERED)
 
 
 def without_quorum() -> Unavailable:
     return Unavailable(
-        say("Without a quorum, etcd accepts no login."),
+        say("etcd cannot authenticate users without a quorum."),
         code=NO_QUORUM,
         advice=say("Start the other members first, or recover the cluster."),
     )

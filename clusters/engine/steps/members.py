@@ -123,7 +123,7 @@ class ForgetMember(Handler):
 
     def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         kept = job.volume if seen is not None and job.owns(seen) else ""
-        text = say("{name} is no member any more", name=job.member.name)
+        text = say("{name} is no longer a member", name=job.member.name)
         return Done(message=text, result={"volume": kept})
 
 

@@ -64,8 +64,8 @@ class LeaveCluster(Handler):
         return Failed(
             code="breaks_quorum",
             why=say(
-                "Without it, the cluster has no quorum: {serving} of {voters} other "
-                "members serving, {needed} needed.",
+                "Without this member, the cluster has no quorum: {serving} of {voters} "
+                "other members serving, {needed} needed.",
                 serving=serving,
                 voters=len(others),
                 needed=quorum(len(others)),
@@ -145,7 +145,7 @@ class PromoteMember(Handler):
                 advice=say("Replace it again."),
             )
         if not new.is_learner:
-            return Done(message=say("{name} votes", name=name))
+            return Done(message=say("{name} is a voting member", name=name))
         if (ended := _ended(job, seen.instance)) is not None:
             return ended
         if not seen.answers:
@@ -179,7 +179,7 @@ def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
     serving = {name: said for name, said in reports.items() if said.serves}
     if not serving:
         raise Unavailable(
-            say("No member of {name} serves.", name=job.spec.name), code="no_quorum"
+            say("No member of {name} is serving.", name=job.spec.name), code="no_quorum"
         )
     leads = [name for name, said in serving.items() if said.leader_id == said.member_id]
     voter = job.spec.member(leads[0] if leads else next(iter(serving)))

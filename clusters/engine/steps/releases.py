@@ -33,11 +33,15 @@ class PrepareDowngrade(ReleaseHandler):
             if goal not in {_line(said.server), _line(said.storage)}
         ]
         if not waiting:
-            text = say("all members can work with etcd {line}", line=goal)
+            text = say("all members are compatible with etcd {line}", line=goal)
             return Done(message=text)
         if "asked" not in job.made:
             return None
-        return _later(say("{names} make room for it", names=", ".join(waiting)))
+        return _later(
+            say(
+                "waiting for {names} to prepare the downgrade", names=", ".join(waiting)
+            )
+        )
 
     def act(self, job: Job, seen: Mapping[str, Releases]) -> None:
         any_member(job.spec, job.tools).downgrade(_line(job.spec.version))
@@ -56,8 +60,8 @@ class KeepVersion(ReleaseHandler):
         if "cancelled" not in job.made and _may_hold_back(job.spec, works=works):
             return None
         if works:
-            return Done(message=say("all members work as etcd {line}", line=goal))
-        return _later(say("the members do not work as etcd {line} yet", line=goal))
+            return Done(message=say("the cluster version is {line}", line=goal))
+        return _later(say("the cluster version is not {line} yet", line=goal))
 
     def act(self, job: Job, seen: Mapping[str, Releases]) -> None:
         any_member(job.spec, job.tools).cancel_downgrade()

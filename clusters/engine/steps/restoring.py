@@ -188,7 +188,7 @@ def _away(job: Job) -> Outcome:
 def _missing() -> Failed:
     return Failed(
         code="snapshot_missing",
-        why=say("The snapshot is not in the panel's folder any more."),
+        why=say("The snapshot is no longer in the panel's snapshot folder."),
         advice=say("Choose another one."),
         touched=False,
     )

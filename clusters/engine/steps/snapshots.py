@@ -27,7 +27,7 @@ from clusters.models import Cluster, Operation
 from clusters.models.operation import Kind, Via
 
 # Steps of earlier releases stored this message, so it stays in the catalog.
-_SKIPPED = say("none could be taken: {why}")
+_SKIPPED = say("no snapshot could be taken: {why}")
 _FAILED = "failed"
 _REASONS: dict[str, Reason] = {
     Kind.DELETE: Reason.BEFORE_DELETE,
@@ -73,7 +73,7 @@ class TakeSnapshot(Handler):
             return Failed(
                 code="no_member",
                 why=say("No member of {name} answers.", name=job.spec.name),
-                advice=say("Start one first, then try again."),
+                advice=say("Start a member first, then try again."),
             )
         said = seen.reports[seen.source.name]
         if refusal := shut_out(job.spec, said):
@@ -162,7 +162,7 @@ def _copy(job: Job, seen: Sight, source: MemberSpec) -> None:
 def _compared(job: Job, taken: Manifest, told: Mapping[str, Hashed]) -> Manifest:
     own = told.get(taken.member)
     if own is None:
-        text = say("{name} does not answer any more.", name=taken.member)
+        text = say("{name} stopped responding.", name=taken.member)
         raise Unavailable(text, code="member_down")
     return replace(
         taken,
@@ -186,8 +186,8 @@ def _too_many(needed: int, room: int) -> Failed:
     return Failed(
         code="snapshots_full",
         why=say(
-            "This snapshot needs {needed} {needed_unit}, and the snapshots that are "
-            "kept for good leave {room} {room_unit} to it.",
+            "This snapshot needs {needed} {needed_unit}, but snapshots that must be "
+            "kept leave only {room} {room_unit} under the disk cap.",
             needed=in_unit(needed, needed),
             needed_unit=unit(needed),
             room=in_unit(room, room),
@@ -208,5 +208,5 @@ def _no_room(needed: int, free: int) -> Failed:
             free=in_unit(free, free),
             free_unit=unit(free),
         ),
-        advice=say("Free up space there, or delete snapshots that nobody needs."),
+        advice=say("Free up disk space, or delete unneeded snapshots."),
     )

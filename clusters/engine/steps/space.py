@@ -45,7 +45,7 @@ class Compact(Handler):
         if seen is None:
             return _nobody(job)
         if dropped := job.made.get("compacted"):
-            text = say("revisions before {revision} are dropped", revision=dropped)
+            text = say("compacted to revision {revision}", revision=dropped)
             return Done(message=text, result={"revision": int(dropped)})
         return None
 
@@ -89,9 +89,9 @@ class Defragment(Handler):
         before, size = int(job.made["size_before"]), seen.report.db_size
         sizes = {"size": in_unit(size, before), "unit": unit(before)}
         if size >= before:
-            return Done(message=say("its file has {size} {unit}", **sizes))
+            return Done(message=say("database size: {size} {unit}", **sizes))
         text = say(
-            "reduced from {before} to {size} {unit}",
+            "{before} → {size} {unit}",
             before=in_unit(before, before),
             **sizes,
         )
@@ -149,6 +149,6 @@ def _disk_filled(job: Job) -> BackendError:
 def _nobody(job: Job) -> Failed:
     return Failed(
         code="no_quorum",
-        why=say("No member of {name} serves.", name=job.spec.name),
+        why=say("No member of {name} is serving.", name=job.spec.name),
         advice=say("Start the members first, then try again."),
     )

@@ -41,7 +41,7 @@ class StopMember(Handler):
             return Done(message=say("{name} is stopped", name=job.member.name))
         if seen.awaited:
             names = ", ".join(seen.awaited)
-            why = say("{names} must serve before it stops", names=names)
+            why = say("{names} must be serving before this member stops", names=names)
             return NotYet(why=why, retry_in=POLL_SECONDS)
         return None
 

@@ -79,7 +79,9 @@ class RemoveOldData(RemoveVolume):
 
     def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if _AWAY in job.made:
-            text = say("{host} is away: the data stays there", host=job.step.host)
+            text = say(
+                "{host} is unreachable: the data is left there", host=job.step.host
+            )
             return Done(message=text)
         return super().judge(job, seen)
 

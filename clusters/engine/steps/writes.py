@@ -47,7 +47,7 @@ class ClearAlarms(Handler):
         reports = {name: report for name, report in probed.items() if report.reachable}
         member = next((m for m in job.spec.voters if probed[m.name].serves), None)
         if member is None:
-            text = say("No member of {name} serves.", name=job.spec.name)
+            text = say("No member of {name} is serving.", name=job.spec.name)
             raise Unavailable(text, code="no_quorum")
         calls = job.etcd.maintenance(member.name)
         try:

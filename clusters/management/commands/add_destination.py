@@ -60,7 +60,12 @@ class Command(PanelCommand):
             for line in disk_warnings([place]):
                 self.say(line)
             if place.usable is None:
-                self.say(_("No worker has opened it yet. Is the panel running?"))
+                self.say(
+                    _(
+                        "No worker has checked the destination yet. Is the panel "
+                        "running?"
+                    )
+                )
         if place.reason and not given.json:
             self.complain(f"{place.reason} {place.cure}".rstrip())
         return Exit.DONE if place.usable is not False else Exit.FAILED

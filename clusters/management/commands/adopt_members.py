@@ -16,7 +16,7 @@ from clusters.models.operation import Via
 class Command(PanelCommand):
     """Prints the differences that it has adopted."""
 
-    help = gettext_noop("Update an outdated definition from the running members.")
+    help = gettext_noop("Update an outdated configuration from the running members.")
     examples = ("shop", "shop --fingerprint 3c1f0a9be27d4a55")
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -40,5 +40,5 @@ class Command(PanelCommand):
             return Exit.DONE
         for line in shown.differences if shown else ():
             self.say(line)
-        self.say(_("The definition of %s now matches its members.") % given.name)
+        self.say(_("The configuration of %s now matches its members.") % given.name)
         return Exit.DONE

@@ -33,13 +33,13 @@ class Command(PanelCommand):
             "--replace-after",
             type=interval(MINUTE),
             metavar="MINUTES",
-            help=_("replace lost members after so many minutes, or `never`"),
+            help=_("minutes before a lost member is replaced, or `never`"),
         )
         parser.add_argument(
             "--free-space",
             type=interval(DAY),
             metavar="DAYS",
-            help=_("free space in the database every so many days, or `never`"),
+            help=_("days between compaction and defragmentation runs, or `never`"),
         )
 
     def ask(self, given: Namespace) -> Exit:
@@ -54,7 +54,7 @@ class Command(PanelCommand):
                 changes[name] = None if wanted == NEVER else wanted
         if not changes:
             raise CommandError(
-                _("Name a change: --repair, --replace-after or --free-space."),
+                _("Specify a change: --repair, --replace-after or --free-space."),
                 returncode=Exit.BAD_INPUT,
             )
         asker = Asker(user=None, via=Via.COMMAND)
@@ -76,5 +76,5 @@ class Command(PanelCommand):
             else _("Lost members are replaced only on request")
         )
         if days := page.free_space_days:
-            self.say(_("Space is freed every %s days") % days)
+            self.say(_("Compaction and defragmentation run every %s days") % days)
         return Exit.DONE

@@ -52,7 +52,7 @@ class Command(StartingCommand):
         return self.answer(given, operation)
 
     def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s is deleted.") % progress.cluster)
+        self.say(_("%s was deleted.") % progress.cluster)
 
 
 def _what_goes(removal: RemovalView) -> Iterator[str]:

@@ -21,7 +21,7 @@ class Command(PanelCommand):
     examples = ("1f3a9c2e",)
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("snapshot", help=_("its ID, or the first characters of it"))
+        parser.add_argument("snapshot", help=_("snapshot ID or ID prefix"))
         add_accept(parser)
 
     def ask(self, given: Namespace) -> Exit:
@@ -31,5 +31,5 @@ class Command(PanelCommand):
         if given.json:
             self.print_json({"id": str(row.pk), "file": row.key})
         else:
-            self.say(_("%s is deleted.") % row)
+            self.say(_("%s was deleted.") % row)
         return Exit.DONE

@@ -45,7 +45,7 @@ class Command(StartingCommand):
         return self.answer(given, operation)
 
     def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s is deleted.") % progress.cluster)
+        self.say(_("%s was deleted.") % progress.cluster)
 
     def _forgotten(self, given: Namespace, store: StorePage) -> Exit:
         if given.json:

@@ -20,7 +20,7 @@ from clusters.queries import OperationProgress
 class Command(StartingCommand):
     """What is left is saved before anything is touched."""
 
-    help = gettext_noop("Recover a cluster that has lost most of its members for good.")
+    help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
     examples = ("shop --wait", "shop --hosts rack2 --wait")
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -40,7 +40,7 @@ class Command(StartingCommand):
             action="append",
             default=[],
             metavar="CODE",
-            help=_("can_return, if members that have data will not come back"),
+            help=_("can_return, if members that still have data will not return"),
         )
         add_keep_revision(parser)
         super().add_arguments(parser)
@@ -50,7 +50,7 @@ class Command(StartingCommand):
         hosts = [name for part in given.hosts for name in part.split(",") if name]
         if not given.json:
             self._tell(given.name, hosts)
-        question = _("Type %s to make all of its members anew: ")
+        question = _("Type %s to recreate all of its members: ")
         confirm = typed(self, given, given.name, question)
         operation = with_consent(
             self,
@@ -73,17 +73,23 @@ class Command(StartingCommand):
         for member in found.members:
             if member.goes_to:
                 known = {"name": member.name, "old": member.host, "new": member.goes_to}
-                self.say(_("%(old)s is away: %(name)s goes to %(new)s.") % known)
+                self.say(
+                    _("%(old)s is unreachable: %(name)s moves to %(new)s.") % known
+                )
         if found.lone_host:
-            self.say(_("One machine carries all members then: %s.") % found.lone_host)
+            self.say(
+                _("All members will then run on one machine: %s.") % found.lone_host
+            )
 
     def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s serves again.") % progress.cluster)
+        self.say(_("%s is serving again.") % progress.cluster)
         report = queries.recovery_report(progress.cluster)
         if report is None:
             return
         self.say(report.saved)
         self.say(report.lost)
         for host in report.away:
-            words = _("%s is away. Old members there are ended when it comes back.")
+            words = _(
+                "%s is unreachable. Its old members will be stopped when it returns."
+            )
             self.say(words % host)

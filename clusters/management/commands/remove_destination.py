@@ -33,5 +33,5 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(place))
         else:
-            self.say(_("Removed %s from the panel; its copies stay.") % place.name)
+            self.say(_("Removed %s from the panel; its copies are kept.") % place.name)
         return Exit.DONE

@@ -78,7 +78,7 @@ class Command(StartingCommand):
             )
             return self.answer(given, operation)
         settings.refuse_in_place()
-        question = _("Type %s to let it go back to this snapshot: ")
+        question = _("Type %s to restore it to this snapshot: ")
         name = queries.snapshot_row(found).cluster
         confirm = typed(self, given, name, question)
         operation = with_consent(

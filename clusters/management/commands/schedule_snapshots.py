@@ -20,7 +20,7 @@ from clusters.queries import ScheduleView
 class Command(PanelCommand):
     """Without a change it prints the schedule."""
 
-    help = gettext_noop("Show or change when snapshots are taken and which are kept.")
+    help = gettext_noop("Show or change the snapshot schedule and retention.")
     examples = ("shop", "shop --every 1h --daily 14", "shop --every never")
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -29,12 +29,12 @@ class Command(PanelCommand):
             "--every",
             type=interval(HOUR),
             metavar="HOURS",
-            help=_("take one every so many hours, or `never`"),
+            help=_("hours between snapshots, or `never`"),
         )
         for name, words in (
-            ("hourly", _("keep one of each of the last N hours")),
-            ("daily", _("keep one of each of the last N days")),
-            ("weekly", _("keep one of each of the last N weeks")),
+            ("hourly", _("keep one snapshot for each of the last N hours")),
+            ("daily", _("keep one snapshot for each of the last N days")),
+            ("weekly", _("keep one snapshot for each of the last N weeks")),
         ):
             parser.add_argument(f"--{name}", type=int, metavar="N", help=words)
         add_accept(parser)
@@ -62,7 +62,7 @@ def _in_words(found: ScheduleView) -> str:
     if found.hours is None:
         return _("Snapshots are taken only on request, and none is deleted.")
     words = _(
-        "A snapshot is taken every %(hours)s h. One of each of the last %(hourly)s "
-        "hours, %(daily)s days and %(weekly)s weeks is kept."
+        "A snapshot is taken every %(hours)s h. Retention: %(hourly)s hourly, "
+        "%(daily)s daily and %(weekly)s weekly."
     )
     return words % asdict(found)

@@ -59,10 +59,10 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(found))
         elif found.user:
-            said = _("The panel logs in to {name} as {user} from now on.")
+            said = _("The panel now authenticates to {name} as {user}.")
             self.say(said.replace("{name}", given.name).replace("{user}", found.user))
         else:
-            said = _("The panel has no login to {name} any more.")
+            said = _("Removed the panel's etcd credentials for {name}.")
             self.say(said.replace("{name}", given.name))
         return Exit.DONE
 

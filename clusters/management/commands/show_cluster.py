@@ -107,7 +107,7 @@ def _how_it_is(page: ClusterPage) -> Iterator[str]:
     for mark in page.marks:
         yield f"{mark.code}: {mark.text}"
     if page.hands_off:
-        yield _("Automatic repair is paused: the panel only watches this cluster.")
+        yield _("Automatic repair is paused: the panel only monitors this cluster.")
 
 
 def _where_it_is(page: ClusterPage) -> Iterator[str]:

@@ -39,7 +39,7 @@ class Command(StartingCommand):
 
     def ask(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
-        question = _("Type %s to return to what it held before: ")
+        question = _("Type %s to return to the pre-restore data: ")
         confirm = typed(self, given, given.name, question)
         operation = with_consent(
             self,
@@ -56,4 +56,4 @@ class Command(StartingCommand):
         return self.answer(given, operation)
 
     def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s serves what it held before.") % progress.cluster)
+        self.say(_("%s serves the pre-restore data again.") % progress.cluster)

@@ -31,7 +31,7 @@ class Command(PanelCommand):
         parser.add_argument(
             "--name",
             default="",
-            help=_("name of the cluster that it is of (default: from the file's)"),
+            help=_("name of the source cluster (default: from the file name)"),
         )
         parser.add_argument(
             "--accept",
