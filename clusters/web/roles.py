@@ -7,7 +7,7 @@ from clusters.models.roles import only_looks
 
 
 def role(request: HttpRequest) -> dict[str, object]:
-    """`only_looks` is true for a user who may look and change nothing.
+    """`is_viewer` is true for a user who may look and change nothing.
 
     The database is asked when a template asks, so other pages pay nothing.
     """
