@@ -175,7 +175,7 @@ def request_field(row: RequestField) -> forms.Field:
     """The field of one thing that can be said; whether it must be is for the desk."""
     given: dict[str, Any] = {"label": _later(row.label), "required": False}
     if row.kind not in {FieldKind.NUMBER, FieldKind.FLAG}:
-        given["max_length"] = row.longest
+        given["max_length"] = row.max_length
     return _FIELDS[row.kind](**given, help_text=_help(row))
 
 

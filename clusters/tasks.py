@@ -94,7 +94,7 @@ def visit_place(place_id: int) -> None:
 
 
 def _look_at_snapshots() -> None:
-    wiring.shelf().look()
+    wiring.shelf().maintain()
     scheduled.take_due()
     scheduled.prove_due()
 

@@ -61,7 +61,7 @@ class _Announcer:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._waiting: dict[str, None] = {}
-        self._rung = threading.Event()
+        self._notified = threading.Event()
         self._thread: threading.Thread | None = None
         self._client: Redis | None = None
 
@@ -71,7 +71,7 @@ class _Announcer:
                 self._waiting[operation_id] = None
             if self._thread is None:
                 self._start()
-        self._rung.set()
+        self._notified.set()
 
     def _start(self) -> None:
         thread = threading.Thread(target=self._run, name="wakeup", daemon=True)
@@ -85,8 +85,8 @@ class _Announcer:
     def _run(self) -> None:
         pause = threading.Event()
         while True:
-            self._rung.wait()
-            self._rung.clear()
+            self._notified.wait()
+            self._notified.clear()
             with self._lock:
                 waiting = tuple(self._waiting)
                 self._waiting.clear()
@@ -127,20 +127,20 @@ class Watch:
     """One stream's ear. A ring between two waits is not lost."""
 
     def __init__(self) -> None:
-        self._rung = asyncio.Event()
-        self.rung_at = 0.0
+        self._notified = asyncio.Event()
+        self.notified_at = 0.0
 
-    def ring(self) -> None:
-        self.rung_at = time.monotonic()
-        self._rung.set()
+    def notify(self) -> None:
+        self.notified_at = time.monotonic()
+        self._notified.set()
 
     async def wait(self, timeout: float) -> bool:
         """Wait for a ring; False when none came in time."""
         try:
-            await asyncio.wait_for(self._rung.wait(), timeout)
+            await asyncio.wait_for(self._notified.wait(), timeout)
         except TimeoutError:
             return False
-        self._rung.clear()
+        self._notified.clear()
         return True
 
 
@@ -152,26 +152,26 @@ class Listener:
     """
 
     def __init__(self) -> None:
-        self._watches: dict[str, set[Watch]] = {}
+        self._subscriptions: dict[str, set[Watch]] = {}
         self._task: asyncio.Task[None] | None = None
         self.is_connected = False
 
     @contextmanager
-    def watch(self, operation_id: str) -> Iterator[Watch]:
+    def subscribe(self, operation_id: str) -> Iterator[Watch]:
         """Hear of an operation while the context lasts."""
         self._listen()
         watch = Watch()
-        self._watches.setdefault(operation_id, set()).add(watch)
+        self._subscriptions.setdefault(operation_id, set()).add(watch)
         try:
             yield watch
         finally:
-            self._watches[operation_id].discard(watch)
-            if not self._watches[operation_id]:
-                del self._watches[operation_id]
+            self._subscriptions[operation_id].discard(watch)
+            if not self._subscriptions[operation_id]:
+                del self._subscriptions[operation_id]
 
     @property
     def count(self) -> int:
-        return sum(map(len, self._watches.values()))
+        return sum(map(len, self._subscriptions.values()))
 
     def _listen(self) -> None:
         loop = asyncio.get_running_loop()
@@ -182,15 +182,15 @@ class Listener:
     async def _run(self) -> None:
         while url := broker_url():
             try:
-                await self._hear(url)
+                await self._receive(url)
             except (RedisError, OSError, TimeoutError, ValueError) as error:
                 log.debug("The broker went away: %s", error)
             finally:
                 self.is_connected = False
-                self._ring(*self._watches)
+                self._notify(*self._subscriptions)
             await asyncio.sleep(PAUSE)
 
-    async def _hear(self, url: str) -> None:
+    async def _receive(self, url: str) -> None:
         client = AsyncRedis.from_url(
             url,
             socket_connect_timeout=TIMEOUT,
@@ -201,10 +201,10 @@ class Listener:
             while True:
                 message = await self._next(ear)
                 if message["type"] == "message":
-                    self._ring(message["data"].decode())
+                    self._notify(message["data"].decode())
                 elif message["type"] == "subscribe":
                     self.is_connected = True
-                    self._ring(*self._watches)
+                    self._notify(*self._subscriptions)
 
     async def _next(self, ear: PubSub) -> dict[str, Any]:
         """The next message; an error when even a question is not answered."""
@@ -216,7 +216,7 @@ class Listener:
             raise Lost("no answer")
         return dict(message)
 
-    def _ring(self, *operation_ids: str) -> None:
+    def _notify(self, *operation_ids: str) -> None:
         for operation_id in operation_ids:
-            for watch in self._watches.get(operation_id, ()):
-                watch.ring()
+            for watch in self._subscriptions.get(operation_id, ()):
+                watch.notify()

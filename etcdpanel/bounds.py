@@ -46,11 +46,11 @@ class BoundedBodies:
             await _refuse(scope, send)
             return
         try:
-            await self.app(scope, self._counted(receive), send)
+            await self.app(scope, self._limit_receive(receive), send)
         except TooLargeError:
             await _refuse(scope, send)
 
-    def _counted(self, receive: Receive) -> Receive:
+    def _limit_receive(self, receive: Receive) -> Receive:
         came = 0
 
         async def counted() -> Message:

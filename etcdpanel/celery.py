@@ -31,7 +31,7 @@ def show_pulse(**_: Any) -> None:
     back, so the launcher looks at this file instead of asking.
     """
     try:
-        home.from_environment().worker_pulse.touch()
+        home.from_environment().worker_heartbeat.touch()
     except OSError as error:
         logging.getLogger(__name__).warning(
             "Could not write the worker's pulse file: %s", error

@@ -10,7 +10,7 @@ from kombu import Queue
 from etcdpanel import env, home
 
 PANEL_REDIS_URL = CELERY_BROKER_URL = env.secret(
-    "ETCDPANEL_REDIS_URL", default=home.from_environment().embedded_broker()
+    "ETCDPANEL_REDIS_URL", default=home.from_environment().embedded_broker_url()
 )
 # Delivered again when a worker dies (late), also when only its child did (lost):
 # otherwise such a death counts as done.

@@ -46,11 +46,11 @@ class Home:
         return self.run / "broker_url"
 
     @property
-    def worker_pulse(self) -> Path:
+    def worker_heartbeat(self) -> Path:
         """Touched by the worker at each task: alive *and* consuming."""
         return self.run / "worker_pulse"
 
-    def embedded_broker(self) -> str:
+    def embedded_broker_url(self) -> str:
         """Where the embedded broker listens, if this home has one.
 
         If not, nothing listens at this address: a ring is refused at once, and
@@ -60,7 +60,7 @@ class Home:
             return "redis://127.0.0.1:1/0"
         return self.broker_url.read_text(encoding="utf-8").strip()
 
-    def make(self) -> None:
+    def create(self) -> None:
         """For the owner only: it holds keys, the database and members' data."""
         try:
             self.path.mkdir(mode=0o700, parents=True, exist_ok=True)

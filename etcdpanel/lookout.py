@@ -51,9 +51,9 @@ class Lookout:
         self._processes = processes
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._run, name="lookout", daemon=True)
-        self._substitute = Substitute()
+        self._fallback = Substitute()
         self._overdue_since: float | None = None
-        self._looked_around = -LOOK_AROUND_EVERY
+        self._last_slow_poll = -LOOK_AROUND_EVERY
 
     def start(self) -> None:
         self._thread.start()
@@ -61,29 +61,31 @@ class Lookout:
     def stop(self) -> None:
         self._stop.set()
         self._thread.join(STOP_SECONDS)
-        self._substitute.end()
+        self._fallback.stop()
 
     def _run(self) -> None:
-        self._ring(self._look)  # before all else: who died may have held an operation
-        self._ring(tasks.watch_all)
+        self._run_safely(
+            self._poll
+        )  # before all else: who died may have held an operation
+        self._run_safely(tasks.watch_all)
         while not self._stop.wait(LOOK_EVERY):
             if is_busy(self._processes):
                 show_pulse()
-            if self._substitute.runs and not broker_answers():
+            if self._fallback.is_running and not broker_answers():
                 show_pulse()
                 continue
-            if self._substitute.age > SUBSTITUTE_STAYS:
-                self._substitute.end()
-            self._ring(self._look)
+            if self._fallback.age > SUBSTITUTE_STAYS:
+                self._fallback.stop()
+            self._run_safely(self._poll)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         tasks.ring_operations()
         now = time.monotonic()
-        if now - self._looked_around >= LOOK_AROUND_EVERY:
-            self._looked_around = now
-            self._look_around()
+        if now - self._last_slow_poll >= LOOK_AROUND_EVERY:
+            self._last_slow_poll = now
+            self._slow_poll()
 
-    def _look_around(self) -> None:
+    def _slow_poll(self) -> None:
         tasks.ring_questions()
         if not tasks.is_overdue():
             self._overdue_since = None
@@ -91,16 +93,16 @@ class Lookout:
             self._overdue_since = time.monotonic()
             tasks.watch_all()
         elif time.monotonic() - self._overdue_since > PATIENCE:
-            self._substitute.start()
+            self._fallback.start()
 
-    def _ring(self, look: Callable[[], None]) -> None:
+    def _run_safely(self, look: Callable[[], None]) -> None:
         try:
             look_alone(look)
         except DatabaseFault as error:
             log.warning("Could not read the database: %s", error)
         except OperationalError as error:
             log.warning("The broker does not answer: %s", error)
-            self._substitute.start()
+            self._fallback.start()
 
 
 def look_alone(look: Callable[[], None]) -> None:
@@ -124,17 +126,17 @@ class Substitute:
         return time.monotonic() - self._started
 
     @property
-    def runs(self) -> bool:
+    def is_running(self) -> bool:
         return self._process is not None and self._process.poll() is None
 
     def start(self) -> None:
-        if not self.runs:
+        if not self.is_running:
             log.warning("No worker takes tasks: a separate process does the work now.")
             self._started = time.monotonic()
             command = [sys.executable, "-m", "django", "reconcile", "--forever"]
             self._process = subprocess.Popen(command, cwd=ROOT)  # noqa: S603  # ours
 
-    def end(self) -> None:
+    def stop(self) -> None:
         """An operation that it holds is gone on with by whoever comes next."""
         process, self._process = self._process, None
         if process is None:

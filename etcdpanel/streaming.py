@@ -25,60 +25,60 @@ class Body:
     """Read in the thread of a view; the server takes no more than that asks for."""
 
     def __init__(self, receive: Receive, most_at_once: int) -> None:
-        self.is_over = False
+        self.is_finished = False
         self._receive = receive
-        self._most_at_once = most_at_once
+        self._max_read_bytes = most_at_once
         self._loop = asyncio.get_running_loop()
-        self._there = b""
+        self._buffer = b""
 
     def read(self, size: int | None = None) -> bytes:
         """So many bytes at most, and none at the end; without `size` all of them."""
         if size is None or size < 0:
-            return self._all()
-        while not self._there and not self.is_over:
-            self._there = self._next()
-        piece, self._there = self._there[:size], self._there[size:]
+            return self._read_all()
+        while not self._buffer and not self.is_finished:
+            self._buffer = self._next_chunk()
+        piece, self._buffer = self._buffer[:size], self._buffer[size:]
         return piece
 
     def readline(self) -> bytes:
         """A line, or as much of it as came at once: so Django reads what follows."""
-        line, end, rest = self.read(self._most_at_once).partition(b"\n")
-        self._there = rest + self._there
+        line, end, rest = self.read(self._max_read_bytes).partition(b"\n")
+        self._buffer = rest + self._buffer
         return line + end
 
     def close(self) -> None:
         """There is nothing to close: what is left is nobody's."""
 
-    def _all(self) -> bytes:
+    def _read_all(self) -> bytes:
         whole = b""
-        while piece := self.read(self._most_at_once):
+        while piece := self.read(self._max_read_bytes):
             whole += piece
-            if len(whole) > self._most_at_once:
+            if len(whole) > self._max_read_bytes:
                 raise RequestDataTooBig
         return whole
 
-    def _next(self) -> bytes:
-        asked = asyncio.run_coroutine_threadsafe(self._take(), self._loop)
+    def _next_chunk(self) -> bytes:
+        asked = asyncio.run_coroutine_threadsafe(self._receive_chunk(), self._loop)
         try:
             return asked.result(SILENT_SECONDS)
         except TimeoutError:
             asked.cancel()
             raise
 
-    async def _take(self) -> bytes:
+    async def _receive_chunk(self) -> bytes:
         message = await self._receive()
         if message["type"] == "http.disconnect":
-            self.is_over = True
+            self.is_finished = True
             raise ConnectionResetError("the client has gone")
-        self.is_over = not message.get("more_body", False)
+        self.is_finished = not message.get("more_body", False)
         return bytes(message.get("body", b""))
 
     async def drain(self) -> None:
         """Hear the rest for a moment, and forget it."""
         try:
             async with asyncio.timeout(LINGER_SECONDS):
-                while not self.is_over:
-                    await self._take()
+                while not self.is_finished:
+                    await self._receive_chunk()
         except (TimeoutError, ConnectionResetError):
             return
 
@@ -91,27 +91,27 @@ class StreamedRequest(ASGIRequest):
 
 
 class StreamedBodies:
-    """Lets Django read what is sent to some addresses; `otherwise` has the rest."""
+    """Lets Django read what is sent to some addresses; `fallback` has the rest."""
 
     def __init__(
         self, app: App, otherwise: App, paths: Collection[str], most_at_once: int
     ) -> None:
         self.app = app
-        self.otherwise = otherwise
+        self.fallback = otherwise
         self.paths = paths
-        self.most_at_once = most_at_once
+        self.max_read_bytes = most_at_once
 
     async def __call__(
         self, scope: dict[str, Any], receive: Receive, send: Send
     ) -> None:
         is_http = scope["type"] == "http"
         if not is_http or scope["method"] != "POST" or scope["path"] not in self.paths:
-            await self.otherwise(scope, receive, send)
+            await self.fallback(scope, receive, send)
             return
-        body = Body(receive, self.most_at_once)
+        body = Body(receive, self.max_read_bytes)
 
         async def answer(message: Message) -> None:
-            if body.is_over:
+            if body.is_finished:
                 await send(message)
             elif message["type"] == "http.response.start":
                 headers = [*message["headers"], (b"connection", b"close")]

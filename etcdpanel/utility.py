@@ -21,7 +21,7 @@ class Utility(ManagementUtility):
     def fetch_command(self, subcommand: str) -> BaseCommand:
         name = subcommand.replace("-", "_")
         if self.settings_exception is None and name not in get_commands():
-            self.refuse(subcommand)
+            self.exit_unknown_command(subcommand)
         return super().fetch_command(name)
 
     def main_help_text(self, commands_only: bool = False) -> str:  # noqa: FBT001, FBT002
@@ -29,7 +29,7 @@ class Utility(ManagementUtility):
         lines = super().main_help_text(commands_only).split("\n")
         return "\n".join(line for line in lines if line.strip() not in OLD_COMMANDS)
 
-    def refuse(self, typed: str) -> NoReturn:
+    def exit_unknown_command(self, typed: str) -> NoReturn:
         current = get_commands().keys() - OLD_COMMANDS.keys()
         names = [*LAUNCHER, *(name.replace("_", "-") for name in current)]
         complain(f"Unknown command: {typed}")

@@ -40,7 +40,7 @@ def prepare(folder: Path) -> None:
         )
         return done.stdout
 
-    Home(folder).make()
+    Home(folder).create()
     run("manage.py", "migrate")
     shutil.copy(Home(folder).database, folder / TABLES)
     run("-m", "etcdpanel.up.prepare", "database", "static")

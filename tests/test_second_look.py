@@ -65,7 +65,7 @@ def test_a_broken_test_is_run_alone_each_time_in_a_fresh_home(
     result = run_suite(suite, tmp_path / "once")
     assert (result.is_good, result.code, result.counts["tests"]) == (False, 1, 3)
     look_again([result], tmp_path)
-    (unsteady,), (failed,) = result.unsteady, result.failed
+    (unsteady,), (failed,) = result.flaky, result.failed
     assert unsteady.endswith("test_that_fails_so_often[1]")
     assert failed.endswith("test_that_fails_so_often[2]")
     assert not result.is_good

@@ -247,9 +247,9 @@ def test_a_ring_wakes_all_streams_of_its_operation_and_no_other(use, broker):
     async def listen():
         async with listening() as listener:
             with (
-                listener.watch("a") as one,
-                listener.watch("a") as two,
-                listener.watch("b") as other,
+                listener.subscribe("a") as one,
+                listener.subscribe("a") as two,
+                listener.subscribe("b") as other,
             ):
                 await connected(listener)
                 await emptied(one, two, other)
@@ -265,11 +265,11 @@ def test_a_ring_between_two_waits_is_not_lost(use, broker):
 
     async def listen():
         async with listening() as listener:
-            with listener.watch("a") as watch:
+            with listener.subscribe("a") as watch:
                 await connected(listener)
                 await emptied(watch)
                 wakeup.announce("a")
-                await eventually(watch._rung.is_set)
+                await eventually(watch._notified.is_set)
                 return await watch.wait(0.1), await watch.wait(0.1)
 
     assert asyncio.run(listen()) == (True, False)
@@ -281,7 +281,11 @@ def test_many_streams_are_one_subscription(use, broker):
 
     async def listen():
         async with listening() as listener:
-            with listener.watch("a"), listener.watch("b"), listener.watch("c"):
+            with (
+                listener.subscribe("a"),
+                listener.subscribe("b"),
+                listener.subscribe("c"),
+            ):
                 await connected(listener)
                 return clients(broker, cmd="subscribe") - before
 
@@ -293,7 +297,7 @@ def test_without_a_broker_a_wait_times_out(use, slow):
 
     async def listen():
         async with listening() as listener:
-            with listener.watch("a") as watch:
+            with listener.subscribe("a") as watch:
                 await watch.wait(PATIENCE)  # the ring of the first gap
                 return await watch.wait(0.3), listener.is_connected
 
@@ -305,7 +309,7 @@ def test_without_a_redis_there_is_nothing_to_listen_to(use):
 
     async def listen():
         async with listening() as listener:
-            with listener.watch("a") as watch:
+            with listener.subscribe("a") as watch:
                 return await watch.wait(0.2), listener._task.done()
 
     assert asyncio.run(listen()) == (False, True)
@@ -317,7 +321,7 @@ def test_everybody_is_rung_when_the_broker_goes_and_when_it_comes(use):
 
     async def listen():
         async with listening() as listener:
-            with listener.watch("a") as watch:
+            with listener.subscribe("a") as watch:
                 await connected(listener)
                 await emptied(watch)
                 broker.stop()
@@ -343,7 +347,7 @@ def test_a_broker_that_froze_is_noticed(use, monkeypatch):
 
     async def listen():
         async with listening() as listener:
-            with listener.watch("a") as watch:
+            with listener.subscribe("a") as watch:
                 await connected(listener)
                 await asyncio.sleep(3)  # silent, but alive
                 alive = listener.is_connected
@@ -365,9 +369,9 @@ def test_nothing_is_kept_of_a_stream_that_ended(use, broker):
     async def listen():
         async with listening() as listener:
             for number in range(100):
-                with listener.watch(str(number)):
+                with listener.subscribe(str(number)):
                     assert listener.count == 1
-            return listener.count, listener._watches
+            return listener.count, listener._subscriptions
 
     assert asyncio.run(listen()) == (0, {})
 

@@ -38,7 +38,7 @@ class Asker:
 class Right(StrEnum):
     """What an action needs; each right contains those before it."""
 
-    LOOK = "look"
+    VIEW = "look"
     CHANGE = "change"
     MANAGE_USERS = "manage_users"
 

@@ -18,7 +18,7 @@ def start_check(
 
     `ports_may_move`: nobody named them, so that ports in use are no obstacle.
     """
-    authorise(asker, Right.LOOK)
+    authorise(asker, Right.VIEW)
     Check.objects.filter(expires_at__lt=Now()).delete()
     check = Check.objects.create(
         spec=spec.as_json(), actor=asker.user, ports_may_move=ports_may_move

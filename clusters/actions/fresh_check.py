@@ -28,7 +28,7 @@ def refresh_observation(name: str) -> bool:
     if connection.in_atomic_block or not has_external_broker():
         return False
     running = active_operation(name)
-    if running is not None and running.rules.pauses_watch:
+    if running is not None and running.rules.pauses_health_checks:
         return False
     found = Cluster.objects.filter(name=name).values_list("pk", Now()).first()
     if found is None or not ring_cluster(found[0]):

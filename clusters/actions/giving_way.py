@@ -44,7 +44,7 @@ def give_way(asker: Asker, running: Operation) -> datetime | None:
     is out now may still be answered: what comes instead waits until the lease would
     have ended, or until that worker lets go. That time is returned.
     """
-    if running.via != Via.PANEL or not running.rules.gives_way:
+    if running.via != Via.PANEL or not running.rules.is_preemptible:
         return None
     # A worker may take it, or end it, at this very moment.
     rows = Operation.objects.filter(pk=running.pk, state__in=ACTIVE)

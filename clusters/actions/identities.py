@@ -28,7 +28,7 @@ def accept_cluster_id(asker: Asker, name: str, *, cluster_id: str = "") -> Clust
 
 
 def _accept(cluster: Cluster, seen: Observation, shown: str) -> None:
-    found, reached = seen.facts.get("found_id", ""), Reached.of(seen.facts)
+    found, reached = seen.facts.get("found_id", ""), Reached.from_facts(seen.facts)
     answered = found or (_own_id(cluster) if reached.fell_to else "")
     wanted = shown or answered
     if wanted and wanted == cluster.etcd_id and not reached.went_back:

@@ -84,7 +84,7 @@ def _locked(operation_id: uuid.UUID) -> Operation:
 
 
 def _refuse_unpausable(operation: Operation) -> None:
-    if not operation.rules.halfway:
+    if not operation.rules.progress_message:
         raise _cannot_pause(say("Only rolling operations can be paused."))
     if operation.ending or operation.cancel_requested_at:
         raise _cannot_pause(say("The operation is already being rolled back."))
@@ -104,14 +104,18 @@ def _cannot_pause(why: Text) -> ConflictError:
 
 
 def _refuse_unreturnable(operation: Operation) -> None:
-    way_back = operation.rules.way_back
+    way_back = operation.rules.rollback
     if operation.paused_at is None:
         raise ConflictError(
             say("The operation is not paused."),
             code="not_paused",
             advice=say("Pause the operation and wait for the pause to take effect."),
         )
-    if way_back is None or way_back.one is None or not course_of(operation).latest:
+    if (
+        way_back is None
+        or way_back.turn_target is None
+        or not course_of(operation).latest
+    ):
         raise ConflictError(
             say("No member can be rolled back individually."),
             code="nothing_to_take_back",
@@ -142,7 +146,7 @@ def _resume(asker: Asker, operation: Operation) -> None:
             "evidence": [],
             "remedy": "",
         }
-        stuck = course_of(operation).under_way
+        stuck = course_of(operation).active_turn
         if stuck and operation.steps.filter(state=StepState.FAILED).exists():
             begin_anew(operation, stuck)
     text = say("{who} resumed it", who=asker.name)

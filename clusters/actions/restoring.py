@@ -179,7 +179,7 @@ def retry_restore(asker: Asker, old: Operation, cluster: Cluster) -> Operation:
     later = StepRecord.objects.filter(
         operation__cluster=cluster,
         operation__created_at__gte=old.created_at,
-        kind=StepKind.KEEP_DATA,
+        kind=StepKind.COMMIT_DATA,
         state=StepState.SUCCEEDED,
     )
     if later.exists():

@@ -78,7 +78,7 @@ def change_key(asker: Asker, name: str, access_key: str, secret_key: str) -> Pla
 
 def look_at_place(asker: Asker, name: str) -> Place:
     """Have a worker go there now, and see what lies there."""
-    authorise(asker, Right.LOOK)
+    authorise(asker, Right.VIEW)
     return _look_now(find_place(name))
 
 

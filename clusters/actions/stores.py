@@ -90,7 +90,7 @@ def add_external_store(asker: Asker, request: StoreRequest) -> Store:
 
 def look_at_store(asker: Asker, name: str) -> Store:
     """Have a worker look at a store again."""
-    authorise(asker, Right.LOOK)
+    authorise(asker, Right.VIEW)
     store = _find(name)
     ring_store(store.pk)
     return store

@@ -39,13 +39,13 @@ def new_api_token(
     for one who may only look. A superuser may make one for another user."""
     own = asker.user.get_username() if asker.user else ""
     is_own = username in {"", own}
-    authorise(asker, Right.LOOK if is_own else Right.MANAGE_USERS)
+    authorise(asker, Right.VIEW if is_own else Right.MANAGE_USERS)
     return create_token(username or own, name, days=days)
 
 
 def revoke_api_token(asker: Asker, token_key: str) -> ApiToken:
     """End a token at once: one of the asker's own, or any for a superuser."""
-    authorise(asker, Right.LOOK)
+    authorise(asker, Right.VIEW)
     tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
     if asker.user is not None and not asker.user.is_superuser:
         tokens = tokens.filter(user=asker.user)

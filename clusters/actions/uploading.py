@@ -39,12 +39,12 @@ class Upload:
 
     def __init__(self, folder: SnapshotFolder, arrival: Arrival, name: str) -> None:
         self._folder = folder
-        self._arrival = arrival
+        self._incoming = arrival
         self._name = name
 
     def write(self, piece: bytes) -> None:
         """SpecError as soon as it can not be a snapshot, or has no room."""
-        self._arrival.write(piece)
+        self._incoming.write(piece)
 
     def keep(
         self, *, name: str = "", file: str = "", accept: Sequence[str] = ()
@@ -54,16 +54,16 @@ class Upload:
         After a warning it can be called again, with the code in `accept`.
         """
         _refuse_name(name)
-        self._arrival.finish(accept)
+        self._incoming.finish(accept)
         try:
-            found = read_contents(self._arrival.path)
+            found = read_contents(self._incoming.path)
         except DamagedError as error:
             text = say("The data in this file is damaged. Upload another snapshot.")
             raise refuse("snapshot_damaged", text) from error
         _refuse_newer(found)
         called = name or self._name or _name_of(file)
-        taken = _described(called, found, self._arrival)
-        self._folder.take_in(taken, self._arrival.path)
+        taken = _described(called, found, self._incoming)
+        self._folder.store_upload(taken, self._incoming.path)
         # A worker may have found it by now.
         row = Snapshot.of(taken.key, taken)
         Snapshot.objects.bulk_create([row], ignore_conflicts=True)
@@ -91,7 +91,7 @@ def _uploading(name: str, size: int) -> Iterator[Upload]:
     except BackendError as error:
         raise ConflictError(error.text, code=error.code, advice=error.advice) from error
     room = room_for("", settings.PANEL_SNAPSHOTS_GB * _GB)
-    with folder.arriving.receive(room) as arrival:
+    with folder.uploads.receive(room) as arrival:
         arrival.expect(size)
         yield Upload(folder, arrival, name)
 
@@ -109,7 +109,7 @@ def _refuse_name(name: str) -> None:
 
 def _refuse_newer(found: Contents) -> None:
     version = Version.parse(found.version)
-    if version and version.line > NEWEST.line:
+    if version and version.major_minor > NEWEST.major_minor:
         text = say(
             "The snapshot is from etcd {version}, but this panel supports etcd up to "
             "{newest}. Upgrade the panel first.",

@@ -21,7 +21,7 @@ class UserRequest:
     """What is wanted of a user."""
 
     name: str
-    role: str = UserRole.CHANGE
+    role: str = UserRole.OPERATOR
     is_active: bool = True
 
 
@@ -113,7 +113,7 @@ def _write(user: User, request: UserRequest) -> User:
     try:
         with transaction.atomic():
             user.save()
-            restrict(user, looks=request.role == UserRole.LOOK)
+            restrict(user, looks=request.role == UserRole.VIEWER)
     except IntegrityError as error:  # somebody took the name just now
         raise _taken(user.username) from error
     return user

@@ -53,7 +53,7 @@ class AcceptField(forms.MultipleChoiceField):
     def valid_value(self, value: str) -> bool:
         return True
 
-    def offer(self, warnings: dict[str, str]) -> None:
+    def show_warnings(self, warnings: dict[str, str]) -> None:
         if warnings:
             self.widget = Boxes()
             self.choices = [
@@ -146,7 +146,7 @@ class RequestForm(forms.ModelForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        self._offer_warnings()
+        self._show_warnings()
         complain(self, self.refusal, {"options.": OPTION, "discovery.": DISCOVERY})
         return cleaned
 
@@ -160,7 +160,7 @@ class RequestForm(forms.ModelForm):
             discovery=DiscoveryRequest(**said(DISCOVERY_FIELDS, meeting)),
         )
 
-    def _offer_warnings(self) -> None:
+    def _show_warnings(self) -> None:
         """Boxes for the warnings of this request, those accepted before included."""
         if not isinstance(self.refusal, SpecError):
             return
@@ -168,7 +168,7 @@ class RequestForm(forms.ModelForm):
         warnings = {problem.code: translate(problem.text) for problem in found}
         field = self.fields["accept"]
         if isinstance(field, AcceptField):
-            field.offer(warnings)
+            field.show_warnings(warnings)
 
 
 def _choice(row: RequestField) -> forms.ChoiceField:

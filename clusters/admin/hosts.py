@@ -93,7 +93,7 @@ class HostAdmin(admin.ModelAdmin):
     search_fields = ("name", "address")
     actions = ("accept_engine",)
     fields = ("name", "address", "image_repository")
-    shown = (
+    display_fields = (
         "kind",
         "members_here",
         "seen",
@@ -107,13 +107,13 @@ class HostAdmin(admin.ModelAdmin):
         if obj is None:
             return self.fields
         is_engine = obj.kind == HostKind.DOCKER
-        return (*(self.fields if is_engine else ("name",)), *self.shown)
+        return (*(self.fields if is_engine else ("name",)), *self.display_fields)
 
     def get_readonly_fields(
         self, request: HttpRequest, obj: Host | None = None
     ) -> tuple[str, ...]:
         """The name is written on everything made there."""
-        return ("name", *self.shown) if obj else ()
+        return ("name", *self.display_fields) if obj else ()
 
     def save_model(
         self,

@@ -246,4 +246,4 @@ def _may_ask(request: HttpRequest, operation: Operation) -> None:
 
 def _permission(kind: str) -> str:
     """Who may ask for a kind of operation may also cancel it, or ask for it again."""
-    return f"clusters.{OPERATIONS[kind].right}_cluster"
+    return f"clusters.{OPERATIONS[kind].permission}_cluster"

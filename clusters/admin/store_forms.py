@@ -95,14 +95,14 @@ class StoreForm(forms.ModelForm):
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
         if any(cleaned.get(name) for name in EXTERNAL):
-            self._refuse_mixed(cleaned)
+            self._reject_mixed_fields(cleaned)
         for name in self.fields:
             if self.data.get(f"cleared-{name}") and not self.data.get(name):
                 self.add_error(name, _CLEARED)
         complain(self, self.refusal, {"key": _OF_KEY})
         return cleaned
 
-    def _refuse_mixed(self, cleaned: dict[str, Any]) -> None:
+    def _reject_mixed_fields(self, cleaned: dict[str, Any]) -> None:
         if not cleaned.get("member_url"):
             words = gettext("Required for an existing store.")
             self.add_error("member_url", words)
@@ -152,6 +152,6 @@ class EndForm(forms.Form):
         widget=forms.TextInput({"autocomplete": "off", "spellcheck": "false"}),
     )
 
-    def refuse(self, refusal: SpecError) -> None:
+    def add_problems(self, refusal: SpecError) -> None:
         for problem in refusal.problems:
             self.add_error("confirm", translate(problem.text))

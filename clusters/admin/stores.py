@@ -128,14 +128,14 @@ class StoreAdmin(AskingAdmin):
         form = EndForm(request.POST or None)
         if form.is_valid():
             try:
-                return self._end(request, store, form.cleaned_data["confirm"])
+                return self._delete(request, store, form.cleaned_data["confirm"])
             except SpecError as refusal:
-                form.refuse(refusal)
+                form.add_problems(refusal)
             except PanelError as refusal:
                 messages.error(request, told(refusal))
-        return self._confirm(request, store, form)
+        return self._render_confirmation(request, store, form)
 
-    def _end(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
+    def _delete(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
         going, name = Store.objects.filter(pk=store.pk), store.name
         len(going)  # read now: afterwards it may be gone
         operation = actions.delete_store(asker(request), name, confirm=confirm)
@@ -146,7 +146,7 @@ class StoreAdmin(AskingAdmin):
         messages.success(request, words % name)
         return HttpResponseRedirect(reverse("admin:clusters_store_changelist"))
 
-    def _confirm(
+    def _render_confirmation(
         self, request: HttpRequest, store: Store, form: EndForm
     ) -> HttpResponse:
         context = {

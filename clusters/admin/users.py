@@ -51,10 +51,10 @@ class UserForm(UserChangeForm):
             self.add_error("only_looks", gettext("Admins have all permissions."))
         for name in ("is_active", "is_superuser"):
             if not cleaned.get(name, True):
-                self._refuse_last(name)
+                self._protect_last_admin(name)
         return cleaned
 
-    def _refuse_last(self, field: str) -> None:
+    def _protect_last_admin(self, field: str) -> None:
         try:
             refuse_last(self.instance)
         except ConflictError as error:

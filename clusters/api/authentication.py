@@ -58,15 +58,15 @@ class Access:
         )
         self._session_key = request.session.session_key
 
-    def holds(self) -> bool:
+    def is_valid(self) -> bool:
         """Is the user active, and the token or the session alive?"""
         if self._token is not None:
             living = Q(expiry=None) | Q(expiry__gt=timezone.now())
             rows = ApiToken.objects.filter(living, pk=self._token.pk)
             return bool(rows.filter(user__is_active=True).exists())
-        return self._session_holds()
+        return self._session_is_valid()
 
-    def _session_holds(self) -> bool:
+    def _session_is_valid(self) -> bool:
         # Not `get_user`: it may give the session a new key, of which the browser
         # would not hear on a stream.
         session = SessionStore(self._session_key).load()

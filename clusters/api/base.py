@@ -59,7 +59,7 @@ class ApiView(APIView):
             request.accepted_media_type = self.problem_renderer.media_type
         return super().finalize_response(request, response, *args, **kwargs)
 
-    def asker(self, key: str = "") -> Asker:
+    def get_actor(self, key: str = "") -> Asker:
         user = cast(User, self.request.user)  # the permission class saw to it
         return Asker(user=user, via=Via.REST, key=key)
 

@@ -181,7 +181,7 @@ def _body_field(
         given["default"] = row.default
     if row.kind == FieldKind.TEXT:
         may_be_empty = not row.default and not options.get("required")
-        given |= {"max_length": row.longest, "allow_blank": may_be_empty}
+        given |= {"max_length": row.max_length, "allow_blank": may_be_empty}
     if row.kind == FieldKind.ALIASES:
         given["child"] = Texts()
     if row.kind == FieldKind.LABELS:

@@ -47,8 +47,8 @@ async def lines(
     # Whatever the request itself read, its connection must not wait here with it.
     await sync_to_async(close_old_connections)()
     reader = Reader(operation_id, after, access)
-    look = sync_to_async(reader.look, thread_sensitive=False, executor=THREADS)
-    with LISTENER.watch(str(operation_id)) as watch:
+    look = sync_to_async(reader.poll, thread_sensitive=False, executor=THREADS)
+    with LISTENER.subscribe(str(operation_id)) as watch:
         told = asked = time.monotonic()
         while True:
             if news := await look(asked):
@@ -65,7 +65,7 @@ async def lines(
                 bell = LISTENER.is_connected
                 pause = LOOK_SECONDS if bell else LOOK_WITHOUT_BELL_SECONDS
                 rung = await watch.wait(pause)
-                asked = watch.rung_at if rung else time.monotonic()
+                asked = watch.notified_at if rung else time.monotonic()
 
 
 class Reader:
@@ -78,11 +78,11 @@ class Reader:
         self._allowed_until = 0.0
         self._language = translation.get_language() or "en"
         self._mark: tuple[Any, ...] | None = None
-        self._told: queries.OperationProgress | None = None
+        self._sent_progress: queries.OperationProgress | None = None
         self.has_all = False
         self.is_done = False
 
-    def look(self, asked: float) -> bytes:
+    def poll(self, asked: float) -> bytes:
         """What is new, as the wire has it; a short slice with the database.
 
         What another stream found since `asked` is as good as a look of one's own.
@@ -90,7 +90,7 @@ class Reader:
         news = b""
         try:
             with translation.override(self._language):
-                news = self._news(asked)
+                news = self._read_updates(asked)
         except (DatabaseError, NotFoundError) as error:
             # The client comes back with the number of its last line.
             log.warning("The stream of %s ends: %s", self._operation_id, error)
@@ -101,13 +101,13 @@ class Reader:
                 connections.close_all()
         return news
 
-    def _news(self, asked: float) -> bytes:
+    def _read_updates(self, asked: float) -> bytes:
         if not self._is_allowed():
             self.is_done = True
             return b""
         key = (self._operation_id, self._language, self._after)
         told = self._mark if self.has_all else None
-        look = LOOKS.since(key, asked) or LOOKS.take(key, told)
+        look = LOOKS.get_since(key, asked) or LOOKS.poll(key, told)
         if look is None:
             return b""
         self._mark, self._after = look.mark, look.last
@@ -122,13 +122,13 @@ class Reader:
 
     def _is_new(self, progress: queries.OperationProgress) -> bool:
         """Did a state or a step change? Its last line alone is no news."""
-        told, self._told = self._told, replace(progress, last_event=0)
-        return told != self._told
+        told, self._sent_progress = self._sent_progress, replace(progress, last_event=0)
+        return told != self._sent_progress
 
     def _is_allowed(self) -> bool:
         now = time.monotonic()
         if now >= self._allowed_until:
-            if not self._access.holds():
+            if not self._access.is_valid():
                 return False
             self._allowed_until = now + ACCESS_SECONDS
         return True

@@ -43,14 +43,14 @@ class Looks:
     """The latest of each kind; a few, for streams wait at the same line mostly."""
 
     def __init__(self) -> None:
-        self._kept: dict[Key, Look] = {}
+        self._results: dict[Key, Look] = {}
 
-    def since(self, key: Key, moment: float) -> Look | None:
+    def get_since(self, key: Key, moment: float) -> Look | None:
         """One that began at that moment or later."""
-        found = self._kept.get(key)
+        found = self._results.get(key)
         return found if found is not None and found.began >= moment else None
 
-    def take(self, key: Key, told: tuple[Any, ...] | None) -> Look | None:
+    def poll(self, key: Key, told: tuple[Any, ...] | None) -> Look | None:
         """A new one; None when the mark is still the one that was told."""
         operation_id, _, after = key
         began = time.monotonic()
@@ -69,14 +69,14 @@ class Looks:
             has_all=len(found) < SLICE,
             progress=progress,
         )
-        self._keep(key, look)
+        self._store(key, look)
         return look
 
-    def _keep(self, key: Key, look: Look) -> None:
-        self._kept.pop(key, None)
-        self._kept[key] = look  # now the youngest
-        for old in list(self._kept)[:-MOST_KEPT]:
-            self._kept.pop(old, None)
+    def _store(self, key: Key, look: Look) -> None:
+        self._results.pop(key, None)
+        self._results[key] = look  # now the youngest
+        for old in list(self._results)[:-MOST_KEPT]:
+            self._results.pop(old, None)
 
 
 def event(kind: str, content: Mapping[str, Any], number: int | None = None) -> bytes:

@@ -69,8 +69,8 @@ class Situation:
     `code` and `commands` are those of the concern that leads the verdict. `running` is
     the kind of the operation that runs, or `is_held` by a pause. `unfinished` is that
     of the newest one when it can be retried; `repairs` counts those of the last ten
-    minutes. `odd` is a member that holds other data than the rest. `is_shut_out`: the
-    panel has no login to a cluster that wants one. `corrupt` is a member that a CORRUPT
+    minutes. `divergent_member` is a member that holds other data than the rest. `lacks_credentials`: the
+    panel has no login to a cluster that wants one. `corrupt_member` is a member that a CORRUPT
     alarm names. `proposed_quota` is set when freeing space cannot help.
     """
 
@@ -83,13 +83,13 @@ class Situation:
     has_formed: bool = True
     can_accept: bool = False
     wants_login: bool = False
-    is_shut_out: bool = False
+    lacks_credentials: bool = False
     running: str = ""
     is_held: bool = False
     unfinished: str = ""
     repairs: int = 0
-    odd: str = ""
-    corrupt: str = ""
+    divergent_member: str = ""
+    corrupt_member: str = ""
     proposed_quota: int | None = None
     down: tuple[VoterSeen, ...] = field(init=False)
     serving: tuple[VoterSeen, ...] = field(init=False)

@@ -66,7 +66,7 @@ def _stranger(said: MemberReport) -> MemberReport:
         reachable=False,
         error="another etcd",
         cluster_id=said.cluster_id,
-        instead=Squatter.ETCD,
+        port_holder=Squatter.ETCD,
     )
 
 

@@ -28,7 +28,7 @@ _THREATS: Mapping[Code, tuple[Text, Text]] = {
         say("The data of a running member was removed"),
         say("Save a snapshot of it before it stops"),
     ),
-    Code.DATA_ANEW: (
+    Code.DATA_RESET: (
         say("The data went back to an older revision"),
         say("Accept the data, or restore a backup"),
     ),
@@ -40,7 +40,7 @@ _THREATS: Mapping[Code, tuple[Text, Text]] = {
         say("The members report a different cluster ID"),
         say("Accept the ID if you restored the cluster"),
     ),
-    Code.STRANGER: (
+    Code.FOREIGN_PROCESS: (
         say("Another program answers at a member's port"),
         say("Stop that program"),
     ),
@@ -113,7 +113,7 @@ def _threat(judged: Verdict, concerns: Sequence[Concern]) -> Brief:
     """Without a quorum its members come first, unless others are at their ports."""
     found = next((one.code for one in concerns if one.is_threat), None)
     leads = judged.state == ClusterState.DEGRADED or found in {
-        Code.STRANGER,
+        Code.FOREIGN_PROCESS,
         Code.DEFINITION_OUTDATED,
     }
     return Brief(*_THREATS[found]) if found and leads else Brief()
@@ -121,7 +121,7 @@ def _threat(judged: Verdict, concerns: Sequence[Concern]) -> Brief:
 
 def _down(members: Sequence[MemberNow], *, restarts: bool) -> Iterator[Brief]:
     """Members that do not serve, by what is wrong with them; the worst first."""
-    down = [member for member in members if not (member.serves or member.is_taken)]
+    down = [member for member in members if not (member.serves or member.is_port_taken)]
     gone = [member for member in down if member.status != MemberStatus.STARTED]
     for status, (one, several, act) in _DOWN.items():
         # Who only lacks the others will serve again when they do.

@@ -75,7 +75,7 @@ def _emptied(names: Sequence[str]) -> Iterator[Concern]:
 def _anew(reached: Reached) -> Iterator[Concern]:
     if reached.went_back:
         yield Concern(
-            code=Code.DATA_ANEW,
+            code=Code.DATA_RESET,
             what=say(
                 "The data went back from revision {before} ({when} UTC) to {after} "
                 "({then} UTC): it was reset or restored outside the panel.",
@@ -114,13 +114,15 @@ def _other_id(heard: Heard, known_id: int) -> Iterator[Concern]:
 def _strangers(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Iterator[Concern]:
-    there = {name: said for name, said in reports.items() if said.instead}
+    there = {name: said for name, said in reports.items() if said.port_holder}
     if not there:
         return
     ports = [spec.member(name).client_port for name in there]
     yield Concern(
-        code=Code.STRANGER,
-        what=answered_by(ports, [Squatter(said.instead) for said in there.values()]),
+        code=Code.FOREIGN_PROCESS,
+        what=answered_by(
+            ports, [Squatter(said.port_holder) for said in there.values()]
+        ),
         do=say(
             "Stop it, or move it to another port: clients of this cluster may "
             "otherwise write to it."

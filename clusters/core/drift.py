@@ -81,7 +81,7 @@ def _of_container(
 class ListDrift:
     """Members that somebody has added or removed by hand."""
 
-    strangers: tuple[ListedMember, ...] = ()
+    unknown: tuple[ListedMember, ...] = ()
     missing: tuple[str, ...] = ()
 
 
@@ -99,13 +99,13 @@ def list_drift(spec: ClusterSpec, heard: Heard, known_id: int) -> ListDrift:
     }
     listed = {_listed(member, by_id=by_id): member for member in said[0].members}
     return ListDrift(
-        strangers=tuple(m for mark, m in listed.items() if mark not in planned),
+        unknown=tuple(m for mark, m in listed.items() if mark not in planned),
         missing=tuple(name for mark, name in planned.items() if mark not in listed),
     )
 
 
 def _of_list(found: ListDrift) -> Iterator[Text]:
-    for stranger in found.strangers:
+    for stranger in found.unknown:
         yield say(
             "remove {name} ({id}) from etcd's member list: it is not in the cluster's "
             "configuration.",

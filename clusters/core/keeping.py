@@ -45,7 +45,7 @@ class Taken:
     keys: int = 0
     keys_dropped_at: float = 0
     pinned: bool = False
-    proven: bool = False
+    verified: bool = False
     in_use: bool = False
 
 
@@ -150,7 +150,7 @@ def total_size(taken: Iterable[Taken]) -> int:
 def _protected(taken: Collection[Taken]) -> set[str]:
     """What neither retention nor the cap deletes, whatever its age."""
     ordered = _newest_first(taken)
-    proven = [one for one in ordered if one.proven]
+    proven = [one for one in ordered if one.verified]
     held = [one for one in taken if one.pinned or one.in_use]
     return {o.key for o in (*ordered[:1], *_scheduled(taken)[:1], *proven[:1], *held)}
 

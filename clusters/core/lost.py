@@ -44,7 +44,7 @@ def volume_of(
         return None
     host = seen.hosts.get(member.host)
     volume = host.volumes.get(spec.volume(member)) if host else None
-    if volume is None or volume.refusal:
+    if volume is None or volume.read_error:
         return volume
     is_ours = volume.belongs_to(seen.installation, spec.name)
     # A proxy has none, and a learner gets its own from the others.

@@ -32,7 +32,7 @@ def next_act(now: Situation) -> Act | None:
         )
         return Act(offer=Offer.WATCH, words=say("Resume or roll back"), does=does)
     if now.running:
-        return Act(offer=Offer.WATCH, words=OPERATIONS[now.running].watch)
+        return Act(offer=Offer.WATCH, words=OPERATIONS[now.running].watch_label)
     if now.state in _FINE:
         return None
     return _remedy(now)
@@ -60,15 +60,17 @@ def _raise_quota(now: Situation) -> Act | None:
 
 def _by_code(now: Situation) -> Act | None:
     """What the concern that leads the verdict asks for."""
-    if now.code in {Code.OTHER_ID, Code.DATA_ANEW} and now.can_accept:
+    if now.code in {Code.OTHER_ID, Code.DATA_RESET} and now.can_accept:
         is_id = now.code == Code.OTHER_ID
         words = say("Accept the new cluster ID") if is_id else say("Accept the data")
         return Act(offer=Offer.ACCEPT, words=words)
-    if now.code == Code.STRANGER:
-        taken = [voter for voter in now.voters if voter.cause == Code.STRANGER]
+    if now.code == Code.FOREIGN_PROCESS:
+        taken = [voter for voter in now.voters if voter.cause == Code.FOREIGN_PROCESS]
         ports = [voter.spec.client_port for voter in taken]
         return who_listens(taken, ports) if taken else None
-    if now.code in {Code.DIFFERS, Code.CORRUPT} and (member := now.corrupt or now.odd):
+    if now.code in {Code.DIFFERS, Code.CORRUPT} and (
+        member := now.corrupt_member or now.divergent_member
+    ):
         return replace_act(member)
     if now.code == Code.DATA_REMOVED:
         emptied = next((voter for voter in now.voters if voter.cause == GOING), None)
@@ -79,9 +81,9 @@ def _by_code(now: Situation) -> Act | None:
 def _by_hand(now: Situation) -> Act:
     """What etcdctl mends; a full database the panel mends as well."""
     typed = Act(offer=Offer.TYPE, words=_mending(now), commands=now.commands)
-    if _is_alarm_alone(now) and not now.is_shut_out:
+    if _is_alarm_alone(now) and not now.lacks_credentials:
         return replace(typed, offer=Offer.CLEAR_ALARMS)
-    if now.code not in SPACE_CODES or now.is_shut_out:
+    if now.code not in SPACE_CODES or now.lacks_credentials:
         return typed
     does = say("Compacts and defragments the database, then clears the alarm.")
     return replace(typed, offer=Offer.FREE_SPACE, does=does)

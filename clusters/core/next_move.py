@@ -27,23 +27,23 @@ class Standing:
     `ending`: it is being rolled back, and this is the end. `may_hold_data`: an earlier
     attempt has made something, which only a delete takes away. `is_delete`: it was
     cancelled by a delete of its cluster. `paused_by` asks for a stop between two turns,
-    or has `takes_back` the latest turn. `pauses_on_failure`: whoever does not come back
+    or has `rolls_back_turn` the latest turn. `pauses_on_failure`: whoever does not come back
     is left to a person, and not taken back with all others. `is_applied`: only the
     final write check is left, so clients already use the result.
     """
 
     rules: OperationRules
     touched: bool = False
-    keeps: bool = False
+    keep_on_failure: bool = False
     ending: Ended | None = None
     may_hold_data: bool = False
     cancelled_by: str | None = None
     is_delete: bool = False
     paused_by: str = ""
-    takes_back: bool = False
+    rolls_back_turn: bool = False
     pauses_on_failure: bool = False
     is_applied: bool = False
-    course: Course = field(default_factory=Course)
+    progress: Course = field(default_factory=Course)
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,9 +96,9 @@ def next_move(now: Standing, failure: Failed | None, *, is_complete: bool) -> Mo
 
 def _after_failure(now: Standing, failure: Failed) -> Move | None:
     """None: a create that was cancelled as well is told to be cancelled."""
-    if now.cancelled_by is None and now.takes_back:
+    if now.cancelled_by is None and now.rolls_back_turn:
         return RollBack(Ended.PAUSED, failure)
-    if now.cancelled_by is None and now.pauses_on_failure and now.course.under_way:
+    if now.cancelled_by is None and now.pauses_on_failure and now.progress.active_turn:
         return Hold(failure)
     if _goes_back(now):
         return RollBack(_failed(now), failure)
@@ -109,23 +109,23 @@ def _after_failure(now: Standing, failure: Failed) -> Move | None:
 
 def _on_the_way(now: Standing) -> Move:
     """Nothing has failed, and steps are left."""
-    if now.takes_back:
+    if now.rolls_back_turn:
         return RollBack(Ended.PAUSED, _taken_back(now))
-    return Hold() if now.paused_by and now.course.is_between else Continue()
+    return Hold() if now.paused_by and now.progress.is_between_turns else Continue()
 
 
 def _goes_back(now: Standing) -> bool:
     """Whether what a failure has left is removed."""
     if now.is_applied:
         return False
-    if now.rules.way_back:
+    if now.rules.rollback:
         return now.touched
-    return now.rules.rolls_back and not now.keeps and not now.may_hold_data
+    return now.rules.rolls_back and not now.keep_on_failure and not now.may_hold_data
 
 
 def _can_cancel(now: Standing) -> bool:
     """What cannot be taken back can still stop between two members."""
-    is_whole = not now.touched or now.course.is_between
+    is_whole = not now.touched or now.progress.is_between_turns
     return now.rules.can_cancel_once_begun or is_whole
 
 
@@ -146,8 +146,8 @@ def _rolling_back(
     advice = say(
         "Fix the cause, then delete the cluster to remove its remaining resources."
     )
-    if now.rules.way_back:
-        advice = now.rules.way_back.stuck
+    if now.rules.rollback:
+        advice = now.rules.rollback.failed_advice
     still = Failed(
         code="roll_back_failed",
         why=say("The rollback failed: {why}", why=failure.why),
@@ -161,7 +161,7 @@ def _rolling_back(
 
 
 def _taken_back(now: Standing) -> Failed:
-    latest = now.course.latest
+    latest = now.progress.latest
     name = latest.member if latest else ""
     why = say("{who} rolled back {name}.", who=now.paused_by, name=name)
     return Failed(code="taken_back", why=why)
@@ -180,7 +180,9 @@ def _cancelled(now: Standing, by: str) -> Move:
     advice = say("Everything that existed before is unchanged.")
     if now.is_applied:
         advice = say("The change is applied; only the final write check was skipped.")
-    elif now.rules.way_back and now.touched:
-        undone = Failed(code="cancelled", why=why, advice=now.rules.way_back.undone)
+    elif now.rules.rollback and now.touched:
+        undone = Failed(
+            code="cancelled", why=why, advice=now.rules.rollback.cancelled_advice
+        )
         return RollBack(Ended.CANCELLED, undone)
     return End(Ended.CANCELLED, Failed(code="cancelled", why=why, advice=advice))

@@ -43,12 +43,12 @@ class VolumeSeen(ObjectSeen):
     """The place of a member's data.
 
     `holds_data`: whether an etcd has written there; None where only the member's
-    container can tell. `refusal` says why it cannot be read, and `cure` what to do.
+    container can tell. `read_error` says why it cannot be read, and `advice` what to do.
     """
 
     holds_data: bool | None = None
-    refusal: Text = NOTHING
-    cure: Text = NOTHING
+    read_error: Text = NOTHING
+    advice: Text = NOTHING
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -210,7 +210,7 @@ class MemberReport:
 
     `quota` is 0 where etcd does not tell it (before 3.6). `corrupt` are the IDs of
     members whose data differ, 0 when etcd cannot say whose. One that `wants_login` and
-    has not let the panel in was asked what it tells everybody. `instead` is who answers
+    has not let the panel in was asked what it tells everybody. `port_holder` is who answers
     in its place (Squatter).
     """
 
@@ -233,9 +233,9 @@ class MemberReport:
     corrupt: tuple[int, ...] = ()
     members: tuple[ListedMember, ...] = ()
     wants_login: bool = False
-    is_let_in: bool = False
+    is_authenticated: bool = False
     is_login_refused: bool = False
-    instead: str = ""
+    port_holder: str = ""
 
     @property
     def serves(self) -> bool:

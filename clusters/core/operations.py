@@ -79,43 +79,43 @@ class WayBack:
     """How what is half done is taken back.
 
     `target` makes the definition for it: from that of now, from the planned one, and
-    from the members that were stopped, the last one first. `undone` is said after a
-    cancel; `stuck` advises when the way back fails, too. `one` makes the definition for
+    from the members that were stopped, the last one first. `cancelled_advice` is said after a
+    cancel; `failed_advice` advises when the way back fails, too. `turn_target` makes the definition for
     the turn of one member, where they can be taken back one by one.
     """
 
     planner: Callable[[ClusterSpec, ObservedCluster], Plan]
     target: Callable[[ClusterSpec, ClusterSpec, Collection[str]], ClusterSpec]
-    undone: Text
-    stuck: Text
-    one: Callable[[ClusterSpec, ClusterSpec, Turn], ClusterSpec] | None = None
+    cancelled_advice: Text
+    failed_advice: Text
+    turn_target: Callable[[ClusterSpec, ClusterSpec, Turn], ClusterSpec] | None = None
 
 
 _MEMBERS_BACK = WayBack(
     planner=plan_way_back,
     target=with_way_back,
-    undone=say("New members that had not finished joining were removed."),
-    stuck=say("Fix the cause, then resize the cluster again."),
+    cancelled_advice=say("New members that had not finished joining were removed."),
+    failed_advice=say("Fix the cause, then resize the cluster again."),
 )
 _OPTIONS_BACK = WayBack(
     planner=plan_as_before,
     target=as_before,
-    undone=say("All members were rolled back to their previous options."),
-    stuck=say("Fix the cause, then change the options again."),
-    one=one_as_before,
+    cancelled_advice=say("All members were rolled back to their previous options."),
+    failed_advice=say("Fix the cause, then change the options again."),
+    turn_target=one_as_before,
 )
 _DATA_BACK = WayBack(
     planner=plan_data_back,
     target=data_as_before,
-    undone=say("The cluster has its previous data."),
-    stuck=say("Fix the cause, then restore it again."),
+    cancelled_advice=say("The cluster has its previous data."),
+    failed_advice=say("Fix the cause, then restore it again."),
 )
 _VERSION_BACK = WayBack(
     planner=plan_as_before,
     target=as_before,
-    undone=say("All members were rolled back to their previous version."),
-    stuck=say("Fix the cause, then try again."),
-    one=one_as_before,
+    cancelled_advice=say("All members were rolled back to their previous version."),
+    failed_advice=say("Fix the cause, then try again."),
+    turn_target=one_as_before,
 )
 
 
@@ -128,21 +128,21 @@ class OperationRules:
     target: Callable[[ClusterSpec, Mapping[str, Any]], ClusterSpec] = as_it_is
     # From the frozen plan to a failure; a rollback has a limit of its own.
     deadline_minutes: int
-    right: Right
+    permission: Right
     title: Callable[[str], Text]
-    watch: Text
+    watch_label: Text
     # What its success is called; without it, the engine says what came of it.
     success: Text = NOTHING
     # What the cluster is called meanwhile, in place of what was last observed.
     state: ClusterState | None = None
-    told: Text = NOTHING
+    state_message: Text = NOTHING
 
     # It makes the cluster: members may be registering, and what a failed or cancelled
     # one has made is removed, unless it may hold data by then.
     rolls_back: bool = False
     # It changes a cluster that serves: one that fails or is cancelled half-way is taken
     # back like this.
-    way_back: WayBack | None = None
+    rollback: WayBack | None = None
     # It takes the cluster away; a step may wait long for an engine that is gone.
     removes: bool = False
     # Members have formed the cluster before, so each has data that it must not lose.
@@ -150,16 +150,16 @@ class OperationRules:
     can_cancel_once_begun: bool = True
     # It changes one member after the other, and can be paused in between. This says how
     # far it is then.
-    halfway: Text = NOTHING
+    progress_message: Text = NOTHING
     # One that the panel began by itself ends at once when a user wants another one.
-    gives_way: bool = False
+    is_preemptible: bool = False
     # Members are observed by the operation alone.
-    pauses_watch: bool = True
+    pauses_health_checks: bool = True
 
-    def how_far(self, course: Course) -> Text:
+    def describe_progress(self, course: Course) -> Text:
         """In what state the cluster is meanwhile."""
         done, total = len(course.changed), len(course.members)
-        return replace(self.halfway, params={"done": done, "total": total})
+        return replace(self.progress_message, params={"done": done, "total": total})
 
 
 OPERATIONS: dict[str, OperationRules] = {
@@ -167,272 +167,272 @@ OPERATIONS: dict[str, OperationRules] = {
         planner=plan_create,
         target=with_revision_choice,
         deadline_minutes=45,  # a pull over a slow line is the most of it
-        right=Right.ADD,
+        permission=Right.ADD,
         title=lambda name: say("Create {name}", name=name),
-        watch=say("Watch the create"),
+        watch_label=say("Watch the create"),
         success=say("All members are serving."),
         state=ClusterState.CREATING,
-        told=say("The cluster is being created."),
+        state_message=say("The cluster is being created."),
         rolls_back=True,
     ),
     "delete": OperationRules(
         planner=plan_removal,
         target=with_copy_first,
         deadline_minutes=30,
-        right=Right.DELETE,
+        permission=Right.DELETE,
         title=lambda name: say("Delete {name}", name=name),
-        watch=say("Watch the delete"),
+        watch_label=say("Watch the delete"),
         success=say("Done."),
         state=ClusterState.DELETING,
-        told=say("The cluster is being deleted."),
+        state_message=say("The cluster is being deleted."),
         removes=True,
         can_cancel_once_begun=False,
     ),
     "repair": OperationRules(
         planner=plan_repair,
         deadline_minutes=10,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Repair {name}", name=name),
-        watch=say("Watch the repair"),
+        watch_label=say("Watch the repair"),
         has_data=True,
-        gives_way=True,
-        pauses_watch=False,
+        is_preemptible=True,
+        pauses_health_checks=False,
     ),
     "replace": OperationRules(
         planner=plan_replace,
         target=with_replacement,
         deadline_minutes=60,  # most of it is the copy of a large database
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Replace a member of {name}", name=name),
-        watch=say("Watch the replacement"),
+        watch_label=say("Watch the replacement"),
         success=say("The new member is serving."),
         can_cancel_once_begun=False,
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "add": OperationRules(
         planner=plan_change,
         target=about,
         deadline_minutes=60,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Add a member to {name}", name=name),
-        watch=say("Watch the new member join"),
+        watch_label=say("Watch the new member join"),
         success=say("The new member is serving."),
-        way_back=_MEMBERS_BACK,
-        pauses_watch=False,
+        rollback=_MEMBERS_BACK,
+        pauses_health_checks=False,
     ),
     "remove": OperationRules(
         planner=plan_change,
         target=about,
         deadline_minutes=10,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Remove a member of {name}", name=name),
-        watch=say("Watch the removal"),
+        watch_label=say("Watch the removal"),
         success=say("The member was removed. Its data is kept for a day."),
         can_cancel_once_begun=False,
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "resize": OperationRules(
         planner=plan_change,
         target=about,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Resize {name}", name=name),
-        watch=say("Watch the resize"),
+        watch_label=say("Watch the resize"),
         success=say("The cluster has its new size."),
-        way_back=_MEMBERS_BACK,
-        halfway=say("Members that have joined or left: {done} of {total}."),
-        pauses_watch=False,
+        rollback=_MEMBERS_BACK,
+        progress_message=say("Members that have joined or left: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "align": OperationRules(
         planner=plan_align,
         target=aligned,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Sync the members of {name}", name=name),
-        watch=say("Watch the member sync"),
+        watch_label=say("Watch the member sync"),
         success=say("etcd's member list matches the configuration."),
         can_cancel_once_begun=False,
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "lead": OperationRules(
         planner=plan_lead,
         target=about,
         deadline_minutes=2,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Move the leader of {name}", name=name),
-        watch=say("Watch the leader move"),
+        watch_label=say("Watch the leader move"),
         success=say("The member is now the leader."),
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "stop": OperationRules(
         planner=plan_stop,
         target=with_stopped,
         deadline_minutes=5,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Stop a member of {name}", name=name),
-        watch=say("Watch the member stop"),
+        watch_label=say("Watch the member stop"),
         success=say("The member is stopped. The panel will not restart it."),
         has_data=True,
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "start": OperationRules(
         planner=plan_start,
         target=about,
         deadline_minutes=10,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Start a member of {name}", name=name),
-        watch=say("Watch the member start"),
+        watch_label=say("Watch the member start"),
         success=say("The member is serving."),
         has_data=True,
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "restart": OperationRules(
         planner=plan_restart,
         target=about,
         deadline_minutes=10,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Restart members of {name}", name=name),
-        watch=say("Watch the restart"),
+        watch_label=say("Watch the restart"),
         success=say("All restarted members are serving again."),
         has_data=True,
         can_cancel_once_begun=False,
-        halfway=say("Restarted members: {done} of {total}."),
-        pauses_watch=False,
+        progress_message=say("Restarted members: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "configure": OperationRules(
         planner=plan_configure,
         target=configured,
         deadline_minutes=60,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Change the options of {name}", name=name),
-        watch=say("Watch the members restart"),
+        watch_label=say("Watch the members restart"),
         success=say("All members have the new options."),
         has_data=True,
-        way_back=_OPTIONS_BACK,
-        halfway=say("Members with the new options: {done} of {total}."),
-        pauses_watch=False,
+        rollback=_OPTIONS_BACK,
+        progress_message=say("Members with the new options: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "upgrade": OperationRules(
         planner=plan_upgrade,
         target=upgraded,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Upgrade {name}", name=name),
-        watch=say("Watch the upgrade"),
+        watch_label=say("Watch the upgrade"),
         success=say("All members run the new version."),
         has_data=True,
-        way_back=_VERSION_BACK,
-        halfway=say("Members on the new version: {done} of {total}."),
-        pauses_watch=False,
+        rollback=_VERSION_BACK,
+        progress_message=say("Members on the new version: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "downgrade": OperationRules(
         planner=plan_downgrade,
         target=upgraded,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Downgrade {name}", name=name),
-        watch=say("Watch the downgrade"),
+        watch_label=say("Watch the downgrade"),
         success=say("All members run the older version."),
         has_data=True,
-        way_back=replace(_VERSION_BACK, planner=plan_no_downgrade),
-        halfway=say("Members on the older version: {done} of {total}."),
-        pauses_watch=False,
+        rollback=replace(_VERSION_BACK, planner=plan_no_downgrade),
+        progress_message=say("Members on the older version: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "compact": OperationRules(
         planner=plan_compact,
         target=about,
         deadline_minutes=10,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Compact {name}", name=name),
-        watch=say("Watch the compaction"),
+        watch_label=say("Watch the compaction"),
         success=say("Old revisions were compacted."),
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "defragment": OperationRules(
         planner=plan_defragment,
         target=about,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Defragment {name}", name=name),
-        watch=say("Watch the defragmentation"),
+        watch_label=say("Watch the defragmentation"),
         success=say("All members are defragmented."),
-        halfway=say("Defragmented members: {done} of {total}."),
-        pauses_watch=False,
+        progress_message=say("Defragmented members: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "clear_alarms": OperationRules(
         planner=plan_clear_alarms,
         target=about,
         deadline_minutes=5,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Clear the alarms of {name}", name=name),
-        watch=say("Watch the alarms being cleared"),
+        watch_label=say("Watch the alarms being cleared"),
         success=say("The cluster accepts writes again."),
-        pauses_watch=False,
+        pauses_health_checks=False,
     ),
     "free_space": OperationRules(
         planner=plan_free_space,
         target=about,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Compact and defragment {name}", name=name),
-        watch=say("Watch the compaction and defragmentation"),
+        watch_label=say("Watch the compaction and defragmentation"),
         success=say("The database is compacted and defragmented, and accepts writes."),
-        halfway=say("Defragmented members: {done} of {total}."),
-        pauses_watch=False,
+        progress_message=say("Defragmented members: {done} of {total}."),
+        pauses_health_checks=False,
     ),
     "clean_up": OperationRules(
         planner=plan_clean_up,
         target=with_old_data_of,
         deadline_minutes=10,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Remove old data of {name}", name=name),
-        watch=say("Watch the clean-up"),
+        watch_label=say("Watch the clean-up"),
         success=say("The old data is removed."),
-        gives_way=True,
-        pauses_watch=False,
+        is_preemptible=True,
+        pauses_health_checks=False,
     ),
     "snapshot": OperationRules(
         planner=plan_snapshot,
         deadline_minutes=60,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Take a snapshot of {name}", name=name),
-        watch=say("Watch the snapshot"),
+        watch_label=say("Watch the snapshot"),
         success=say("The snapshot is complete."),
-        gives_way=True,
-        pauses_watch=False,
+        is_preemptible=True,
+        pauses_health_checks=False,
     ),
     "prove": OperationRules(
         planner=plan_proof,
         target=with_snapshot,
         deadline_minutes=60,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Verify a snapshot of {name}", name=name),
-        watch=say("Watch the verification"),
+        watch_label=say("Watch the verification"),
         success=say("The snapshot can be restored."),
-        gives_way=True,
-        pauses_watch=False,
+        is_preemptible=True,
+        pauses_health_checks=False,
     ),
     "restore": OperationRules(
         planner=plan_restore,
         target=restored,
         deadline_minutes=120,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Restore {name}", name=name),
-        watch=say("Watch the restore"),
+        watch_label=say("Watch the restore"),
         success=say("The cluster serves the restored data."),
         has_data=True,
-        way_back=_DATA_BACK,
+        rollback=_DATA_BACK,
     ),
     "recover": OperationRules(
         planner=plan_recovery,
         target=recovered,
         deadline_minutes=180,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Recover {name}", name=name),
-        watch=say("Watch the recovery"),
+        watch_label=say("Watch the recovery"),
         success=say("The cluster is recovered and accepts writes."),
         has_data=True,
-        way_back=_DATA_BACK,
+        rollback=_DATA_BACK,
     ),
 }
 

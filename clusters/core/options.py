@@ -30,7 +30,7 @@ class OptionKind(StrEnum):
 class Option:
     """One flag: its kind, its bounds and what it is for. `unit` is for people.
 
-    The bounds are the panel's own. `also` are numbers outside of them that have a
+    The bounds are the panel's own. `special_values` are numbers outside of them that have a
     meaning to etcd; with `zero_is_default` 0 is as if it were not set. `until` is the
     first release without the flag.
     """
@@ -41,7 +41,7 @@ class Option:
     unit: str = ""
     low: int = 0
     high: int = 0
-    also: tuple[int, ...] = ()
+    special_values: tuple[int, ...] = ()
     zero_is_default: bool = False
     choices: tuple[str, ...] = ()
     since: Version | None = None
@@ -77,7 +77,7 @@ _OPTIONS = (
         unit="bytes",
         low=16 * 1024**2,
         high=1024 * GIB,
-        also=(0, -1),
+        special_values=(0, -1),
         zero_is_default=True,
         help=say(
             "Maximum size of the database (default 2 GiB; etcd recommends at most 8 "
@@ -103,7 +103,7 @@ _OPTIONS = (
         kind=OptionKind.INTEGER,
         low=100,
         high=10_000_000,
-        also=(0,),
+        special_values=(0,),
         zero_is_default=True,
         help=say("Number of committed transactions between raft snapshots."),
     ),
@@ -234,7 +234,7 @@ def _choose(option: Option) -> Text:
 
 def _wrong_integer(option: Option, value: object) -> Text | None:
     if type(value) is int and (
-        option.low <= value <= option.high or value in option.also
+        option.low <= value <= option.high or value in option.special_values
     ):
         return None
     if option.unit == "bytes":

@@ -64,7 +64,7 @@ class Outdated:
         }
 
     @classmethod
-    def of(cls, facts: Mapping[str, Any], generation: int) -> Self | None:
+    def from_facts(cls, facts: Mapping[str, Any], generation: int) -> Self | None:
         """From a cluster's observation, unless the definition has changed since."""
         stored = facts.get("outdated")
         if not stored or stored["generation"] != generation:

@@ -8,22 +8,22 @@ _ROWS = (
         name="address",
         label=say("Address"),
         help=say("A folder, s3://BUCKET/FOLDER, or a bucket's URL or ARN."),
-        longest=1000,
-        sample="ADDRESS",
+        max_length=1000,
+        metavar="ADDRESS",
     ),
     RequestField(
         name="endpoint",
         label=say("S3 server"),
         help=say("URL of an S3-compatible server. Default: AWS."),
-        longest=1000,
-        sample="URL",
+        max_length=1000,
+        metavar="URL",
     ),
     RequestField(
         name="region",
         label=say("Region"),
         help=say("Region of the bucket. Default: us-east-1."),
-        longest=60,
-        sample="REGION",
+        max_length=60,
+        metavar="REGION",
     ),
     RequestField(
         name="virtual_host",
@@ -35,20 +35,20 @@ _ROWS = (
         name="ca",
         label=say("CA certificate"),
         help=say("PEM, if the server's certificate is from your own CA."),
-        longest=60_000,
+        max_length=60_000,
     ),
     RequestField(
         name="access_key",
         label=say("Access key ID"),
         help=say("The key needs list, read, write and delete permissions."),
-        longest=200,
-        sample="ID",
+        max_length=200,
+        metavar="ID",
     ),
     RequestField(
         name="secret_key",
         label=say("Secret access key"),
         help=say("Stored encrypted, never shown again."),
-        longest=500,
+        max_length=500,
     ),
     RequestField(
         name="passphrase",
@@ -57,7 +57,7 @@ _ROWS = (
             "Encrypts the copies. Required to decrypt them on another panel. Cannot be "
             "changed. Default: not encrypted."
         ),
-        longest=500,
+        max_length=500,
     ),
 )
 PLACE_FIELDS = {row.name: row for row in _ROWS}

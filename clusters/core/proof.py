@@ -40,7 +40,7 @@ def proof_of(
 
 def judged_proof(taken: Manifest) -> Outcome:
     """How a trial ended, by what it has left beside the snapshot."""
-    if taken.is_proven:
+    if taken.is_verified:
         return Done(message=in_words(taken))
     return Failed(
         code="snapshot_differs",
@@ -68,7 +68,7 @@ def in_words(taken: Manifest) -> Text:
     """What was compared, so that nobody takes it for more."""
     if not taken.proof:
         return say("not verified yet")
-    if not taken.is_proven:
+    if not taken.is_verified:
         return say("verification failed: the data differs from the cluster's")
     if taken.proof["same"]:
         return say("verified: keys and values match the members'")

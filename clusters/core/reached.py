@@ -26,7 +26,7 @@ class Reached:
     fell_at: str = ""
 
     @classmethod
-    def of(cls, facts: Mapping[str, Any]) -> Self:
+    def from_facts(cls, facts: Mapping[str, Any]) -> Self:
         """As it is kept among the facts of a cluster."""
         return cls(**facts.get(KEPT_AS, {}))
 
@@ -38,7 +38,7 @@ class Reached:
         """And nobody has accepted it."""
         return self.fell_to > 0 and self.revision > 0
 
-    def after(self, revision: int, now: str) -> Self:
+    def advance(self, revision: int, now: str) -> Self:
         """With what members answered after this was read; 0: none told its revision."""
         if self.went_back or not revision:
             return self
@@ -50,7 +50,7 @@ class Reached:
         """The next look begins with what it hears."""
         return replace(self, revision=0)
 
-    def beside(self, latest: Self, before: Self) -> Self:
+    def merge(self, latest: Self, before: Self) -> Self:
         """The correct value when another worker stored `latest` after this one read
         `before`.
 

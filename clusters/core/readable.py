@@ -14,9 +14,9 @@ def release_for(written: str, offers: Sequence[HostOffer]) -> str:
     the hosts have nothing else, they are asked for what it needs.
     """
     version = Version.parse(written)
-    least = max(version.line, min(LINES)) if version else min(LINES)
+    least = max(version.major_minor, min(LINES)) if version else min(LINES)
     common = set.intersection(*map(releases_of, offers)) if offers else set()
-    able = [found for found in common if found.line >= least]
-    line = min((found.line for found in able), default=least)
-    newest = max((found for found in able if found.line == line), default=None)
+    able = [found for found in common if found.major_minor >= least]
+    line = min((found.major_minor for found in able), default=least)
+    newest = max((found for found in able if found.major_minor == line), default=None)
     return str(newest or LINES[line].newest)

@@ -29,7 +29,7 @@ class Version:
         return f"{self.major}.{self.minor}.{self.patch}"
 
     @property
-    def line(self) -> tuple[int, int]:
+    def major_minor(self) -> tuple[int, int]:
         return self.major, self.minor
 
     @property
@@ -130,12 +130,12 @@ def known_version(text: str) -> Version | None:
     and it is often the one with the security fix.
     """
     version = Version.parse(text)
-    return version if version and version.line in LINES else None
+    return version if version and version.major_minor in LINES else None
 
 
 def newest_known(version: Version) -> Version | None:
     """The newest release of the same line that this panel knows, when it is older."""
-    line = LINES.get(version.line)
+    line = LINES.get(version.major_minor)
     return line.newest if line and line.newest < version else None
 
 
@@ -145,7 +145,7 @@ def advisories(version: Version) -> tuple[Advisory, ...]:
 
 
 def _age(version: Version) -> tuple[Advisory, ...]:
-    line = LINES.get(version.line)
+    line = LINES.get(version.major_minor)
     if line is None:
         return ()
     if line.end_of_life:

@@ -16,7 +16,7 @@ from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, MemberSpec
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Relocation:
-    """A cluster of which some hosts are `away`, and where its members could go.
+    """A cluster of which some hosts are `unreachable`, and where its members could go.
 
     `hosts` are those that a person named. `connected` are known to be on the network
     that somebody else made for the members. `machines` has the address of the machine
@@ -24,21 +24,23 @@ class Relocation:
     """
 
     spec: ClusterSpec
-    away: Collection[str]
-    offers: Mapping[str, HostOffer]
+    unreachable: Collection[str]
+    candidates: Mapping[str, HostOffer]
     hosts: Sequence[str] = ()
     connected: Collection[str] = ()
     machines: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def movers(self) -> tuple[MemberSpec, ...]:
+    def moving_members(self) -> tuple[MemberSpec, ...]:
         """The members that cannot be made anew where they were."""
-        return tuple(m for m in self.spec.peers if m.host in self.away)
+        return tuple(m for m in self.spec.peers if m.host in self.unreachable)
 
     @property
-    def staying(self) -> frozenset[str]:
+    def remaining_hosts(self) -> frozenset[str]:
         """The hosts on which members stay."""
-        return frozenset(m.host for m in self.spec.peers if m.host not in self.away)
+        return frozenset(
+            m.host for m in self.spec.peers if m.host not in self.unreachable
+        )
 
     @property
     def shares_bridge(self) -> bool:
@@ -50,21 +52,21 @@ class Relocation:
         """The hosts that a person can name."""
         return tuple(
             name
-            for name, offer in sorted(self.offers.items())
+            for name, offer in sorted(self.candidates.items())
             if offer.kind == self.spec.host_kind
-            and name not in self.away
+            and name not in self.unreachable
             and offer.facts is not None
             and offer.facts.usable
         )
 
     @property
-    def places(self) -> tuple[str, ...]:
+    def eligible_hosts(self) -> tuple[str, ...]:
         """Those that the panel would choose from."""
         if self.shares_bridge:
-            is_free = not self.staying
-            return tuple(h for h in self.usable if is_free or h in self.staying)
+            is_free = not self.remaining_hosts
+            return tuple(h for h in self.usable if is_free or h in self.remaining_hosts)
         if self.spec.capabilities.networks:
-            known = self.staying.union(self.connected)
+            known = self.remaining_hosts.union(self.connected)
             return tuple(h for h in self.usable if h in known)
         return self.usable
 
@@ -76,9 +78,9 @@ def relocated(asked: Relocation) -> ClusterSpec:
     members of the cluster. A member keeps its ports where nobody else has them: clients
     find it sooner, and an old one that comes back on the same machine cannot take them.
     """
-    spec, offers = asked.spec, dict(asked.offers)
-    load = Counter(m.host for m in spec.peers if m.host in asked.staying)
-    for number, member in enumerate(asked.movers):
+    spec, offers = asked.spec, dict(asked.candidates)
+    load = Counter(m.host for m in spec.peers if m.host in asked.remaining_hosts)
+    for number, member in enumerate(asked.moving_members):
         host = _host(asked, number, load)
         load[host] += 1
         moved = _moved(spec, member, host, offers)
@@ -111,10 +113,10 @@ def _host(asked: Relocation, number: int, load: Counter[str]) -> str:
 
     def rank(host: str) -> tuple[int, bool, str]:
         """One that has etcd already needs no pull."""
-        facts = asked.offers[host].facts
+        facts = asked.candidates[host].facts
         return load[host], not (facts and facts.versions), host
 
-    return min(asked.places, key=rank)
+    return min(asked.eligible_hosts, key=rank)
 
 
 def _moved(

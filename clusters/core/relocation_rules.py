@@ -17,7 +17,7 @@ from clusters.core.text import Text, say
 
 def relocation_problems(asked: Relocation) -> Iterator[Problem]:
     """First what no other host would change, then the hosts that were named."""
-    if not asked.movers:
+    if not asked.moving_members:
         yield from _nobody_moves(asked)
         return
     found = [*_of_the_cluster(asked)] or [*_of_the_hosts(asked)]
@@ -50,7 +50,9 @@ def _of_the_cluster(asked: Relocation) -> Iterator[Problem]:
             hosts=_gone(asked),
         )
         yield _hopeless("places_in_dns", text)
-    elif any(m.role == Role.PROXY and m.host in asked.away for m in spec.members):
+    elif any(
+        m.role == Role.PROXY and m.host in asked.unreachable for m in spec.members
+    ):
         text = say(
             "The cluster has proxies on {hosts}, and proxies cannot be moved. Restore "
             "a snapshot as a new cluster instead.",
@@ -60,11 +62,11 @@ def _of_the_cluster(asked: Relocation) -> Iterator[Problem]:
 
 
 def _of_the_hosts(asked: Relocation) -> Iterator[Problem]:
-    if not asked.hosts and not asked.places:
+    if not asked.hosts and not asked.eligible_hosts:
         yield _problem("host_missing", _nowhere(asked))
     for host in dict.fromkeys(asked.hosts):
         yield from _of_one_host(asked, host)
-    if asked.shares_bridge and len(asked.staying.union(asked.hosts)) > 1:
+    if asked.shares_bridge and len(asked.remaining_hosts.union(asked.hosts)) > 1:
         text = say(
             "The members share the network {network}, which is on one engine only. "
             "Choose one host for all of them.",
@@ -74,9 +76,9 @@ def _of_the_hosts(asked: Relocation) -> Iterator[Problem]:
 
 
 def _of_one_host(asked: Relocation, host: str) -> Iterator[Problem]:
-    offer = asked.offers.get(host)
+    offer = asked.candidates.get(host)
     if offer is None:
-        yield unknown_host(host, asked.offers)
+        yield unknown_host(host, asked.candidates)
     elif offer.kind != asked.spec.host_kind:
         yield mixed_hosts()
     else:
@@ -129,7 +131,7 @@ def _nowhere(asked: Relocation) -> Text:
 
 
 def _gone(asked: Relocation) -> str:
-    return ", ".join(h for h in asked.spec.hosts if h in asked.away)
+    return ", ".join(h for h in asked.spec.hosts if h in asked.unreachable)
 
 
 def _problem(code: str, text: Text) -> Problem:

@@ -79,9 +79,9 @@ def _no_quorum(others: Collection[MemberSpec], down: Collection[str]) -> Text:
 
 def adds_beside_dead(version: str) -> bool:
     release = Version.parse(version)
-    if release is None or release.line < (3, 5):
+    if release is None or release.major_minor < (3, 5):
         return False
-    return release >= _ADDS_BESIDE_DEAD.get(release.line, release)
+    return release >= _ADDS_BESIDE_DEAD.get(release.major_minor, release)
 
 
 def _problem(code: str, text: Text, *, can_accept: bool = False) -> Problem:

@@ -42,25 +42,25 @@ _EMPTY: Mapping[FieldKind, Any] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RequestField:
-    """One field. `otherwise` counts when nothing is said.
+    """One field. `fallback` counts when nothing is said.
 
     On the command line `argument` is its option, where that has another name, and
-    `sample` stands for its value.
+    `metavar` stands for its value.
     """
 
     name: str
     label: Text
     help: Text = NOTHING
     kind: FieldKind = FieldKind.TEXT
-    longest: int = 300
+    max_length: int = 300
     choices: tuple[str, ...] = ()
-    otherwise: Any = None
+    fallback: Any = None
     argument: str = ""
-    sample: str = ""
+    metavar: str = ""
 
     @property
     def default(self) -> Any:
-        return _EMPTY[self.kind] if self.otherwise is None else self.otherwise
+        return _EMPTY[self.kind] if self.fallback is None else self.fallback
 
     @property
     def option(self) -> str:
@@ -82,50 +82,50 @@ _BIND_ADDRESS = RequestField(
     name="bind_address",
     label=say("Bind address"),
     help=say("Address that ports listen on. 127.0.0.1 (default): this machine only."),
-    otherwise=LOOPBACK,
-    sample="IP",
+    fallback=LOOPBACK,
+    metavar="IP",
 )
 _IMAGE = RequestField(
     name="image",
     label=say("Image"),
     help=say("Your own image. Default: the official image of the version."),
-    sample="REFERENCE",
+    metavar="REFERENCE",
 )
 _MEMORY = RequestField(
     name="memory",
     label=say("Memory limit"),
     help=say("Limit per member, such as 512m or 2g. Default: none."),
-    longest=20,
-    sample="SIZE",
+    max_length=20,
+    metavar="SIZE",
 )
 _CPUS = RequestField(
     name="cpus",
     label=say("CPU limit"),
     help=say("Number of CPUs of each member, such as 0.5 or 2. Default: none."),
-    longest=20,
-    sample="N",
+    max_length=20,
+    metavar="N",
 )
 _LABELS = RequestField(
     name="labels",
     label=say("Container labels"),
     help=say("Labels of the members' containers."),
     kind=FieldKind.LABELS,
-    longest=20_000,
+    max_length=20_000,
     argument="--label",
-    sample="KEY=VALUE",
+    metavar="KEY=VALUE",
 )
 _NETWORK = RequestField(
     name="network",
     label=say("Existing network"),
     help=say("Name of a Docker network. Default: a new one."),
-    sample="NAME",
+    metavar="NAME",
 )
 _ACCEPT = RequestField(
     name="accept",
     label=say("Accept warnings"),
     help=say("Codes of warnings to accept, such as size_even."),
     kind=FieldKind.TEXTS,
-    sample="CODE",
+    metavar="CODE",
 )
 
 CLUSTER_FIELDS = _table(
@@ -135,15 +135,15 @@ CLUSTER_FIELDS = _table(
         help=say(
             "Lowercase letters, digits and hyphens, at most 40. Starts with a letter."
         ),
-        longest=100,
+        max_length=100,
     ),
     RequestField(
         name="size",
         label=say("Members"),
         help=say("1, 3, 5 or 7 members."),
         kind=FieldKind.NUMBER,
-        otherwise=3,
-        sample="N",
+        fallback=3,
+        metavar="N",
     ),
     RequestField(
         name="hosts",
@@ -154,13 +154,13 @@ CLUSTER_FIELDS = _table(
         ),
         kind=FieldKind.TEXTS,
         argument="--host",
-        sample="NAME",
+        metavar="NAME",
     ),
     RequestField(
         name="version",
         label=say("Version"),
         help=say("etcd version. Default: the newest that all chosen hosts can run."),
-        sample="X.Y.Z",
+        metavar="X.Y.Z",
     ),
     RequestField(
         name="bootstrap",
@@ -170,8 +170,8 @@ CLUSTER_FIELDS = _table(
             "discovery_public, discovery_v3 or dns_srv."
         ),
         choices=tuple(mode.value for mode in BootstrapMode),
-        otherwise=BootstrapMode.STATIC.value,
-        sample="MODE",
+        fallback=BootstrapMode.STATIC.value,
+        metavar="MODE",
     ),
     RequestField(
         name="extra_members",
@@ -180,7 +180,7 @@ CLUSTER_FIELDS = _table(
             "Proxies forward requests and store no data. etcd 3.5 and older only."
         ),
         kind=FieldKind.NUMBER,
-        sample="N",
+        metavar="N",
     ),
     RequestField(
         name="cluster_token",
@@ -190,7 +190,7 @@ CLUSTER_FIELDS = _table(
             "Default: the name."
         ),
         argument="--token",
-        sample="TOKEN",
+        metavar="TOKEN",
     ),
     RequestField(
         name="member_names",
@@ -198,16 +198,16 @@ CLUSTER_FIELDS = _table(
         help=say("One per member. Default: etcd1, etcd2, …"),
         kind=FieldKind.TEXTS,
         argument="--member-name",
-        sample="NAME",
+        metavar="NAME",
     ),
     RequestField(
         name="member_aliases",
         label=say("Member aliases"),
         help=say("Additional host names on the network."),
         kind=FieldKind.ALIASES,
-        longest=2000,
+        max_length=2000,
         argument="--member-alias",
-        sample="MEMBER=NAME",
+        metavar="MEMBER=NAME",
     ),
     RequestField(
         name="client_ports",
@@ -215,7 +215,7 @@ CLUSTER_FIELDS = _table(
         help=say("One per member, below 32768. Default: free ports."),
         kind=FieldKind.NUMBERS,
         argument="--client-port",
-        sample="PORT",
+        metavar="PORT",
     ),
     RequestField(
         name="peer_ports",
@@ -223,7 +223,7 @@ CLUSTER_FIELDS = _table(
         help=say("One per member, below 32768. Default: free ports."),
         kind=FieldKind.NUMBERS,
         argument="--peer-port",
-        sample="PORT",
+        metavar="PORT",
     ),
     _BIND_ADDRESS,
     _IMAGE,
@@ -248,48 +248,48 @@ DISCOVERY_FIELDS = _table(
         name="store",
         label=say("Discovery store"),
         help=say("Its name. Default: the store on the same host."),
-        sample="NAME",
+        metavar="NAME",
     ),
     RequestField(
         name="url",
         label=say("Your own discovery URL"),
         help=say("Passed to every member unchanged. Replaces store and token."),
-        longest=LONGEST,
+        max_length=LONGEST,
         argument="--discovery-url",
-        sample="URL",
+        metavar="URL",
     ),
     RequestField(
         name="token",
         label=say("Your own token"),
         help=say("In the discovery store. Default: a new token for each attempt."),
         argument="--discovery-token",
-        sample="TOKEN",
+        metavar="TOKEN",
     ),
     RequestField(
         name="service",
         label=say("Service"),
         help=say("URL of a public discovery service. Default: as in the settings."),
-        longest=LONGEST,
-        sample="URL",
+        max_length=LONGEST,
+        metavar="URL",
     ),
     RequestField(
         name="domain",
         label=say("Domain"),
         help=say("The members' DNS records are in this domain."),
-        sample="DOMAIN",
+        metavar="DOMAIN",
     ),
     RequestField(
         name="service_name",
         label=say("Service name"),
         help=say("Only for several clusters in one domain: _etcd-server-NAME."),
-        sample="NAME",
+        metavar="NAME",
     ),
     RequestField(
         name="dns",
         label=say("DNS zone managed by"),
         help=say("managed: the panel runs a name server. external: you keep the zone."),
         choices=tuple(kind.value for kind in DnsKind),
-        sample="WHO",
+        metavar="WHO",
     ),
     RequestField(
         name="name_servers",
@@ -299,13 +299,13 @@ DISCOVERY_FIELDS = _table(
         ),
         kind=FieldKind.TEXTS,
         argument="--name-server",
-        sample="IP",
+        metavar="IP",
     ),
     RequestField(
         name="subnet",
         label=say("Subnet"),
         help=say("For the cluster's own network. Default: a free subnet."),
-        sample="CIDR",
+        metavar="CIDR",
     ),
     RequestField(
         name="addresses",
@@ -313,7 +313,7 @@ DISCOVERY_FIELDS = _table(
         help=say("One per member, as in the zone. Default: chosen automatically."),
         kind=FieldKind.TEXTS,
         argument="--address",
-        sample="IP",
+        metavar="IP",
     ),
 )
 
@@ -327,34 +327,34 @@ MANAGED_STORE_FIELDS = _table(
             "Host that runs it. Default: the first usable one, containers before "
             "processes."
         ),
-        sample="NAME",
+        metavar="NAME",
     ),
     RequestField(
         name="version",
         label=say("Version"),
         help=say("etcd version. Default: the newest that supports the protocol."),
-        sample="X.Y.Z",
+        metavar="X.Y.Z",
     ),
     RequestField(
         name="client_port",
         label=say("Client port"),
         help=say("Port for clients. Default: the first free port."),
         kind=FieldKind.NUMBER,
-        sample="PORT",
+        metavar="PORT",
     ),
     RequestField(
         name="peer_port",
         label=say("Peer port"),
         help=say("Port for peers. Default: the first free port."),
         kind=FieldKind.NUMBER,
-        sample="PORT",
+        metavar="PORT",
     ),
     _NETWORK,
     RequestField(
         name="volume",
         label=say("Volume"),
         help=say("Its volume. Default: the store's name and “-data”."),
-        sample="NAME",
+        metavar="NAME",
     ),
     _IMAGE,
     _BIND_ADDRESS,
@@ -376,15 +376,15 @@ EXTERNAL_STORE_FIELDS = _table(
             "URL that members connect to. For v3 several are possible, separated by "
             "commas."
         ),
-        longest=LONGEST,
-        sample="URL",
+        max_length=LONGEST,
+        metavar="URL",
     ),
     RequestField(
         name="panel_url",
         label=say("Address for the panel"),
         help=say("URL for the panel. Default: the same as for members."),
-        longest=LONGEST,
-        sample="URL",
+        max_length=LONGEST,
+        metavar="URL",
     ),
 )
 
@@ -397,7 +397,7 @@ STORE_FIELDS = (
                 "Lowercase letters, digits and hyphens. Members may use it as a host "
                 "name."
             ),
-            longest=100,
+            max_length=100,
         ),
         RequestField(
             name="protocol",
@@ -407,8 +407,8 @@ STORE_FIELDS = (
                 "v3: for clusters of etcd 3.6 and newer."
             ),
             choices=tuple(protocol.value for protocol in StoreProtocol),
-            otherwise=StoreProtocol.V2.value,
-            sample="P",
+            fallback=StoreProtocol.V2.value,
+            metavar="P",
         ),
     )
     | MANAGED_STORE_FIELDS
@@ -424,7 +424,7 @@ ACCESS_FIELDS = _table(
         name="user",
         label=say("User"),
         help=say("User name for the panel (v3)."),
-        sample="NAME",
+        metavar="NAME",
     ),
     RequestField(
         name="password",
@@ -435,19 +435,19 @@ ACCESS_FIELDS = _table(
         name="ca",
         label=say("CA certificate"),
         help=say("PEM. Default: the system's CAs."),
-        longest=_LONGEST_CHAIN,
+        max_length=_LONGEST_CHAIN,
     ),
     RequestField(
         name="cert",
         label=say("Client certificate"),
         help=say("PEM, if the store requires one."),
-        longest=_LONGEST_CHAIN,
+        max_length=_LONGEST_CHAIN,
     ),
     RequestField(
         name="key",
         label=say("Private key"),
         help=say("PEM. Stored encrypted, never shown again."),
-        longest=_LONGEST_KEY,
+        max_length=_LONGEST_KEY,
     ),
     RequestField(
         name="skip_verify",

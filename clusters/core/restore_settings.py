@@ -85,12 +85,12 @@ def raised_quota(options: Options, snapshot_size: int) -> int | None:
 def snapshot_problems(request: ClusterRequest, taken: Manifest) -> Iterator[Problem]:
     """Why the requested cluster could not read the snapshot, or not write after it."""
     wanted, written = known_version(request.version), Version.parse(taken.etcd_version)
-    if wanted and written and wanted.line < written.line:
+    if wanted and written and wanted.major_minor < written.major_minor:
         text = say(
             "etcd {version} cannot read a snapshot of etcd {line}. Choose {line} or "
             "newer.",
             version=str(wanted),
-            line=".".join(map(str, written.line)),
+            line=".".join(map(str, written.major_minor)),
         )
         yield Problem(field="version", code="snapshot_newer", text=text)
     if quota := raised_quota(request.options, taken.size):

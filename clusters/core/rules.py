@@ -157,7 +157,7 @@ def version_problems(written: str) -> Iterator[Problem]:
     if not written.strip():
         return
     version = Version.parse(written)
-    if version is None or version.line not in LINES:
+    if version is None or version.major_minor not in LINES:
         text = not_a_version(written) if version is None else _unknown_line(version)
         yield _problem("version", "version_unknown", text)
         return

@@ -109,16 +109,16 @@ class Manifest:
         return f"{self.cluster_uuid}/{stamp}-r{self.revision}{suffix}"
 
     @property
-    def is_proven(self) -> bool:
+    def is_verified(self) -> bool:
         """It was restored on trial, and held what it was to hold."""
         return bool(self.proof.get("sound"))
 
     @property
-    def proven_at(self) -> str:
-        return str(self.proof["at"]) if self.is_proven else ""
+    def verified_at(self) -> str:
+        return str(self.proof["at"]) if self.is_verified else ""
 
     @property
-    def is_sound(self) -> bool:
+    def is_consistent(self) -> bool:
         """Nothing speaks against it: no write is missing, and nobody differs."""
         return self.has_quorum and Copy.OTHER not in self.members.values()
 

@@ -41,9 +41,9 @@ class Stretch:
 
 def way(now: Version, goal: Version) -> tuple[Stretch, ...]:
     """All releases that members run one after the other; empty where no way leads."""
-    if not {now.line, goal.line} <= LINES.keys():
+    if not {now.major_minor, goal.major_minor} <= LINES.keys():
         return ()
-    if goal.line == now.line:
+    if goal.major_minor == now.major_minor:
         return (_patch(goal),) if goal != now else ()
     return tuple(_up(now, goal)) if goal > now else tuple(_down(now, goal))
 
@@ -70,21 +70,21 @@ def goal_of_downgrade(now: str) -> str:
 
 def _up(now: Version, goal: Version) -> Iterator[Stretch]:
     at = now
-    while at.line != goal.line:
-        newest, following = LINES[at.line].newest, (at.major, at.minor + 1)
+    while at.major_minor != goal.major_minor:
+        newest, following = LINES[at.major_minor].newest, (at.major, at.minor + 1)
         if at < newest:
             yield _before(newest, following)
-        at = goal if following == goal.line else LINES[following].newest
+        at = goal if following == goal.major_minor else LINES[following].newest
         yield _minor_up(at, newest)
 
 
 def _down(now: Version, goal: Version) -> Iterator[Stretch]:
     at = now
-    while at.line != goal.line:
+    while at.major_minor != goal.major_minor:
         below = at.major, at.minor - 1
         if below < LOWEST_GOAL or below not in LINES:
             return
-        at = goal if below == goal.line else LINES[below].newest
+        at = goal if below == goal.major_minor else LINES[below].newest
         back = say("By upgrading again.")
         yield Stretch(version=str(at), reason=_one_by_one(), back=back)
 
@@ -107,10 +107,10 @@ def _before(newest: Version, following: Line) -> Stretch:
 
 def _minor_up(goal: Version, before: Version) -> Stretch:
     back = say("Until the last member is upgraded. The panel cannot downgrade to 3.4.")
-    if before.line >= LOWEST_GOAL:
+    if before.major_minor >= LOWEST_GOAL:
         back = say(
             "Until the last member is upgraded; afterwards by a downgrade to {line}.",
-            line=_named(before.line),
+            line=_named(before.major_minor),
         )
     return Stretch(version=str(goal), reason=_one_by_one(), back=back)
 
@@ -169,7 +169,7 @@ def _problems(
 
 
 def _of_newer(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Problem]:
-    if then < now and then.line != now.line:
+    if then < now and then.major_minor != now.major_minor:
         text = say(
             "etcd {version} is older than {now}. Request a downgrade instead.",
             version=str(then),
@@ -189,14 +189,17 @@ def _of_older(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Proble
             now=spec.version,
         )
         yield _problem("version_newer", text)
-    elif then.line < LOWEST_GOAL and then.line != now.line:
+    elif then.major_minor < LOWEST_GOAL and then.major_minor != now.major_minor:
         text = say(
             "The panel cannot downgrade to {line}. Restore a snapshot of {line} as a "
             "new cluster, or follow etcd's downgrade guide by hand.",
-            line=_named(then.line),
+            line=_named(then.major_minor),
         )
         yield _problem("no_way_back", text)
-    elif then.line != now.line and then.line != (now.major, now.minor - 1):
+    elif then.major_minor != now.major_minor and then.major_minor != (
+        now.major,
+        now.minor - 1,
+    ):
         yield _skipped(now, then)
 
 
@@ -247,16 +250,16 @@ def host_release_problems(offers: Iterable[HostOffer], goal: str) -> Iterator[Pr
 
 def gate_problems(now: Version, then: Version) -> Iterator[Problem]:
     """One minor release at a time, and from a patch that gets along with it."""
-    if then.line == now.line:
+    if then.major_minor == now.major_minor:
         return
-    if then.line != (now.major, now.minor + 1):
+    if then.major_minor != (now.major, now.minor + 1):
         yield _skipped(now, then)
         return
-    least = _LEAST_BEFORE.get(then.line)
+    least = _LEAST_BEFORE.get(then.major_minor)
     if least and now < least:
         text = say(
             "etcd {next} needs all members on {least} or newer. Path: {way}.",
-            next=_named(then.line),
+            next=_named(then.major_minor),
             least=str(least),
             way=_listed(now, then),
         )
@@ -266,7 +269,7 @@ def gate_problems(now: Version, then: Version) -> Iterator[Problem]:
 def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
     """For a cluster with authentication enabled; see etcd's guide upgrade_3_5."""
     now, then = Version.parse(running), Version.parse(goal)
-    if now and then and (now.line, then.line) == ((3, 4), (3, 5)):
+    if now and then and (now.major_minor, then.major_minor) == ((3, 4), (3, 5)):
         text = say(
             "etcd does not support a rolling upgrade from 3.4 to 3.5 while "
             "authentication is enabled, because the format of its WAL entries changed. "

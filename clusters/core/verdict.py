@@ -21,8 +21,8 @@ _SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
 _FROM_THE_DEFINITION = {
     Code.DEFINITION_OUTDATED,
     Code.OTHER_ID,
-    Code.STRANGER,
-    Code.DATA_ANEW,
+    Code.FOREIGN_PROCESS,
+    Code.DATA_RESET,
     Code.DATA_REMOVED,
 }
 _HOW: Mapping[MemberStatus, Text] = {
@@ -38,7 +38,7 @@ class MemberNow:
     """One voter as it was last observed.
 
     `error` says why a reachable member does not serve, `advice` how to fix it.
-    `is_taken`: another program holds its port. `is_emptied`: it still runs, but its
+    `is_port_taken`: another program holds its port. `is_emptied`: it still runs, but its
     data was deleted. `is_stopped`: a person stopped it. `cause` says why it is
     down.
     """
@@ -48,7 +48,7 @@ class MemberNow:
     serves: bool = False
     error: str = ""
     advice: Text = NOTHING
-    is_taken: bool = False
+    is_port_taken: bool = False
     is_emptied: bool = False
     is_stopped: bool = False
     cause: str = ""
@@ -105,7 +105,7 @@ def verdict(
             code=first.code.value,
             notes=tuple(c for c in concerns if c.code not in _FROM_THE_DEFINITION),
         )
-    if first is None or (state not in _SERVING and first.code != Code.STRANGER):
+    if first is None or (state not in _SERVING and first.code != Code.FOREIGN_PROCESS):
         wrong = (one.code.value for one in concerns if one.code != Code.LOGGED_IN)
         code = next(wrong, "")
         return Verdict(
@@ -146,7 +146,9 @@ def _count(members: Sequence[MemberNow]) -> tuple[ClusterState, Text]:
         state = ClusterState.HEALTHY if serving == size else ClusterState.DEGRADED
         return state, strength(serving, size)
     # Whether there is a quorum cannot be told from here; a stranger's port tells it.
-    if all(m.status == MemberStatus.UNREACHABLE and not m.is_taken for m in members):
+    if all(
+        m.status == MemberStatus.UNREACHABLE and not m.is_port_taken for m in members
+    ):
         what = say("None of the {size} members answers the panel.", size=size)
         if size == 1:
             what = say("The only member does not answer the panel.")
@@ -177,7 +179,7 @@ def _who_is_down(down: Sequence[MemberNow]) -> Text:
 
 
 def _how(member: MemberNow) -> Text:
-    if member.is_taken:
+    if member.is_port_taken:
         return say("its port is in use")
     if member.status in _HOW:
         return _HOW[member.status]
@@ -188,11 +190,13 @@ def _way_back(
     members: Sequence[MemberNow], down: Sequence[MemberNow], *, restarts: bool
 ) -> Text:
     """Advice that promises only what the panel will really do."""
-    statuses = {member.status for member in down if not member.is_taken}
+    statuses = {member.status for member in down if not member.is_port_taken}
     if not statuses:
         return NOTHING  # whoever is at a port is a concern of its own
     is_out_of_reach = statuses == {MemberStatus.UNREACHABLE}
-    known = (member.advice for member in down if member.advice and not member.is_taken)
+    known = (
+        member.advice for member in down if member.advice and not member.is_port_taken
+    )
     advice = next(known, say("Check the member's last log lines."))
     serving = sum(member.serves for member in members)
     if lost := [m.name for m in down if is_lost(m.status, m.cause)]:

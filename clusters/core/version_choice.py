@@ -17,9 +17,9 @@ def resolve_version(
     patch than the `running` one. Any other text is returned unchanged.
     """
     first = Version.parse(f"{text.strip()}.0")
-    if first is None or first.line not in LINES:
+    if first is None or first.major_minor not in LINES:
         return text
-    if (tagged := image_version(image)) and tagged.line == first.line:
+    if (tagged := image_version(image)) and tagged.major_minor == first.major_minor:
         return str(tagged)
     offered = [
         _patches(first, (*host.facts.versions, *host.facts.pullable))
@@ -27,7 +27,9 @@ def resolve_version(
         if host.facts is not None
     ]
     common = set.intersection(*offered) if offered else set()
-    return str(max((common or {LINES[first.line].newest}) | _patches(first, [running])))
+    return str(
+        max((common or {LINES[first.major_minor].newest}) | _patches(first, [running]))
+    )
 
 
 def with_full_version(
@@ -40,4 +42,8 @@ def with_full_version(
 
 
 def _patches(first: Version, versions: Iterable[str]) -> set[Version]:
-    return {v for v in map(Version.parse, versions) if v and v.line == first.line}
+    return {
+        v
+        for v in map(Version.parse, versions)
+        if v and v.major_minor == first.major_minor
+    }

@@ -19,7 +19,7 @@ class Registry(Protocol):
 
     def probe(self) -> StoreSeen: ...
 
-    def look(self, key: str) -> TokenSeen | None:
+    def inspect(self, key: str) -> TokenSeen | None:
         """The token as it is now; None when there is no such token."""
         ...
 
@@ -31,13 +31,13 @@ class WritableRegistry(Registry, Protocol):
         """Make sure that the token has this size; refused when it has another."""
         ...
 
-    def forget(self, key: str) -> None: ...
+    def delete_token(self, key: str) -> None: ...
 
 
 class Issuer(Protocol):
     """A service that chooses its tokens itself."""
 
-    def new(self, size: int) -> str:
+    def create_token(self, size: int) -> str:
         """A fresh discovery URL."""
         ...
 
@@ -45,4 +45,4 @@ class Issuer(Protocol):
 class NameServers(Protocol):
     """The name servers that members will ask."""
 
-    def look(self, zone: Zone) -> Mapping[str, ZoneSeen]: ...
+    def inspect(self, zone: Zone) -> Mapping[str, ZoneSeen]: ...

@@ -44,28 +44,30 @@ class Resolver:
     def __init__(
         self, name_servers: tuple[str, ...] = (), timeout: float = 2.0
     ) -> None:
-        self._given = name_servers
+        self._name_servers = name_servers
         self._timeout = timeout
 
-    def look(self, zone: Zone) -> dict[str, ZoneSeen]:
+    def inspect(self, zone: Zone) -> dict[str, ZoneSeen]:
         """What every server says of a zone, all asked side by side.
 
         A server without a usable answer has a code; when none has one, that is
         Unavailable.
         """
-        servers = self._given or _own_servers()
+        servers = self._name_servers or _own_servers()
         with ThreadPoolExecutor(max_workers=len(servers)) as pool:
-            said = list(pool.map(lambda server: self._ask(server, zone), servers))
+            said = list(
+                pool.map(lambda server: self._query_server(server, zone), servers)
+            )
         failed = [seen for seen in said if seen.code]
         if len(failed) == len(said):
             first = failed[0]
             raise Unavailable(first.why, code=first.code, advice=first.advice)
         return dict(zip(servers, said, strict=True))
 
-    def _ask(self, server: str, zone: Zone) -> ZoneSeen:
+    def _query_server(self, server: str, zone: Zone) -> ZoneSeen:
         questions = _Questions(server, self._timeout)
         try:
-            return questions.about(zone)
+            return questions.query_zone(zone)
         except dns.exception.Timeout:
             return _silent(server, questions.seconds)
         except (dns.exception.DNSException, OSError, EOFError) as error:
@@ -85,14 +87,14 @@ class _Questions:
     def seconds(self) -> float:
         return time.monotonic() - self.started
 
-    def about(self, zone: Zone) -> ZoneSeen:
-        peers = self.services(zone.server_name)
+    def query_zone(self, zone: Zone) -> ZoneSeen:
+        peers = self.srv_records(zone.server_name)
         if zone.server_name in self.refused:
             return _failed(self.server, zone.server_name, self.refused)
         srv = {
             zone.server_name: peers,
-            zone.https_name: self.services(zone.https_name),
-            zone.client_name: self.services(zone.client_name),
+            zone.https_name: self.srv_records(zone.https_name),
+            zone.client_name: self.srv_records(zone.client_name),
         }
         targets = (*peers, *srv[zone.https_name])
         names = [
@@ -102,7 +104,7 @@ class _Questions:
         addresses = {name: self.addresses(name) for name in dict.fromkeys(names)}
         return ZoneSeen(srv=srv, addresses=addresses, refused=self.refused)
 
-    def services(self, name: str) -> tuple[SrvRecord, ...]:
+    def srv_records(self, name: str) -> tuple[SrvRecord, ...]:
         """The SRV records of a name in one order, whatever that of the answer."""
         found = (
             SrvRecord(

@@ -21,7 +21,7 @@ class MemoryRegistry:
     def probe(self) -> StoreSeen:
         return StoreSeen(**ask(self._socket_path, "registry_probe"))
 
-    def look(self, path: str) -> TokenSeen | None:
+    def inspect(self, path: str) -> TokenSeen | None:
         """None when the store knows nothing of the token."""
         seen = ask(self._socket_path, "registry_look", path)
         if seen is None:
@@ -36,10 +36,10 @@ class MemoryRegistry:
         """Open a token for so many members; another size is never overwritten."""
         ask(self._socket_path, "registry_write_size", path, str(size))
 
-    def forget(self, path: str) -> None:
+    def delete_token(self, path: str) -> None:
         ask(self._socket_path, "registry_forget", path)
 
-    def new(self, size: int) -> str:
+    def create_token(self, size: int) -> str:
         """The URL of a fresh token, as the public service answers."""
         return f"{self._service}{ask(self._socket_path, 'registry_new', size)}"
 
@@ -49,17 +49,20 @@ class MemoryResolver:
 
     def __init__(self, socket_path: str, name_servers: tuple[str, ...] = ()) -> None:
         self._socket_path = socket_path
-        self._given = name_servers
+        self._name_servers = name_servers
 
-    def look(self, zone: Zone) -> dict[str, ZoneSeen]:
+    def inspect(self, zone: Zone) -> dict[str, ZoneSeen]:
         """What every server says of a zone; Unavailable when none says anything."""
-        said = {server: self._ask(server, zone) for server in self._given or ("own",)}
+        said = {
+            server: self._query_server(server, zone)
+            for server in self._name_servers or ("own",)
+        }
         failed = [seen for seen in said.values() if seen.code]
         if len(failed) == len(said):
             raise Unavailable(failed[0].why, code=failed[0].code)
         return said
 
-    def _ask(self, server: str, zone: Zone) -> ZoneSeen:
+    def _query_server(self, server: str, zone: Zone) -> ZoneSeen:
         try:
             lines = ask(self._socket_path, "dns_look", server)
         except BackendError:

@@ -51,10 +51,10 @@ class PublicService:
             )
         self._origin = found.origin
         self._prefix = found.path.rstrip("/")
-        self._caller = Caller(timeout, self._unreachable)
+        self._http = Caller(timeout, self._unreachable_error)
 
     def close(self) -> None:
-        self._caller.close()
+        self._http.close()
 
     def __enter__(self) -> Self:
         return self
@@ -64,29 +64,29 @@ class PublicService:
 
     def probe(self) -> StoreSeen:
         """That it is well, by its own check, which reaches into its store."""
-        answer = self._caller.get(f"{self._address}/health")
+        answer = self._http.get(f"{self._address}/health")
         if answer.status != _OK or answer.is_html:
-            raise self._refusal(answer)
+            raise self._error_for(answer)
         if answer.text.strip() != "OK":
-            raise self._no_service(answer)
+            raise self._not_a_service_error(answer)
         return StoreSeen(clock_ahead=answer.clock_ahead)
 
-    def new(self, size: int) -> str:
+    def create_token(self, size: int) -> str:
         """The URL of a fresh token for so many members."""
-        answer = self._caller.get(f"{self._address}/new?size={size}")
+        answer = self._http.get(f"{self._address}/new?size={size}")
         if answer.status != _OK or answer.is_html:
-            raise self._refusal(answer)
+            raise self._error_for(answer)
         url = answer.text.strip()
-        address = None if answer.is_cut else read_url(url)
+        address = None if answer.is_truncated else read_url(url)
         if address is None:
-            raise self._invalid(answer)
+            raise self._invalid_token_error(answer)
         if not same_origin(url, self._address):
-            raise self._foreign(address.origin)
+            raise self._foreign_token_error(address.origin)
         if not self._is_token(address.path):
-            raise self._invalid(answer)
+            raise self._invalid_token_error(answer)
         return url
 
-    def look(self, path: str) -> TokenSeen | None:
+    def inspect(self, path: str) -> TokenSeen | None:
         """A token, by the path of its URL; None when the service does not know it."""
         if not self._is_token(path):
             raise ValueError(f"not the path of a token: {path[:80]!r}")
@@ -97,7 +97,7 @@ class PublicService:
         return fits and path.rpartition("/")[0] == self._prefix
 
     def _read(self, path: str) -> Node | None:
-        answer = self._caller.get(f"{self._origin}{path}")
+        answer = self._http.get(f"{self._origin}{path}")
         node = node_of(answer)
         if node is not None or error_code(answer) == KEY_NOT_FOUND:
             return node
@@ -105,19 +105,19 @@ class PublicService:
             # Some say so of an unknown token, and also when their store is away.
             self.probe()
             return None
-        raise self._refusal(answer)
+        raise self._error_for(answer)
 
-    def _refusal(self, answer: Answer) -> BackendError:
+    def _error_for(self, answer: Answer) -> BackendError:
         if answer.is_redirect:
-            return self._redirects(answer)
+            return self._redirect_error(answer)
         is_away = _STORE_AWAY.search(answer.text) is not None
         if answer.status >= _SERVER_FAILS or is_away:
-            return self._unavailable(answer)
+            return self._unavailable_error(answer)
         if answer.status == _BAD_REQUEST and not answer.is_html:
-            return self._refused(answer)
-        return self._no_service(answer)
+            return self._rejected_error(answer)
+        return self._not_a_service_error(answer)
 
-    def _redirects(self, answer: Answer) -> BackendError:
+    def _redirect_error(self, answer: Answer) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} redirects to {target}",
@@ -131,40 +131,40 @@ class PublicService:
             ),
         )
 
-    def _unavailable(self, answer: Answer) -> Unavailable:
+    def _unavailable_error(self, answer: Answer) -> Unavailable:
         return Unavailable(
             say(
                 "The discovery service at {url} does not work: {reason}",
                 url=self._address,
-                reason=answer.as_said,
+                reason=answer.summary,
             ),
             code="service_unavailable",
             advice=_INSTEAD,
         )
 
-    def _refused(self, answer: Answer) -> BackendError:
+    def _rejected_error(self, answer: Answer) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} does not issue tokens: {reason}",
                 url=self._address,
-                reason=answer.as_said,
+                reason=answer.summary,
             ),
             code="service_refused",
             advice=_INSTEAD,
         )
 
-    def _no_service(self, answer: Answer) -> BackendError:
+    def _not_a_service_error(self, answer: Answer) -> BackendError:
         return BackendError(
             say(
                 "The server at {url} is not a discovery service: {reason}",
                 url=self._address,
-                reason=answer.as_said,
+                reason=answer.summary,
             ),
             code="service_not_discovery",
             advice=_CHECK,
         )
 
-    def _foreign(self, origin: str) -> BackendError:
+    def _foreign_token_error(self, origin: str) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} returned a token for another server, "
@@ -176,18 +176,18 @@ class PublicService:
             advice=_CHECK,
         )
 
-    def _invalid(self, answer: Answer) -> BackendError:
+    def _invalid_token_error(self, answer: Answer) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} returned an invalid token: {reason}",
                 url=self._address,
-                reason=answer.as_said,
+                reason=answer.summary,
             ),
             code="service_answer_invalid",
             advice=_INSTEAD,
         )
 
-    def _unreachable(self, reason: Text) -> Unavailable:
+    def _unreachable_error(self, reason: Text) -> Unavailable:
         return Unavailable(
             say(
                 "The discovery service at {url} does not answer: {reason}",

@@ -12,9 +12,9 @@ from clusters.etcd.keys import RpcRefusal
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Refusal:
-    """`words` are those of etcd or of gRPC, the last of them behind its name."""
+    """`pattern` are those of etcd or of gRPC, the last of them behind its name."""
 
-    words: str
+    pattern: str
     code: str
     text: Text
     advice: Text
@@ -22,7 +22,7 @@ class _Refusal:
 
 _REFUSALS = (
     _Refusal(
-        words=r"certificate|SSL_ERROR|TSI_|Tls handshake|security handshaker"
+        pattern=r"certificate|SSL_ERROR|TSI_|Tls handshake|security handshaker"
         r"|Hostname Verification",
         code="store_certificate",
         text=say("TLS to the discovery store at {url} failed: {words}"),
@@ -33,7 +33,7 @@ _REFUSALS = (
         ),
     ),
     _Refusal(
-        words=r"authentication failed, invalid user|invalid auth token|UNAUTHENTICATED",
+        pattern=r"authentication failed, invalid user|invalid auth token|UNAUTHENTICATED",
         code="store_login_refused",
         text=say(
             "The discovery store at {url} rejected the user name or the password."
@@ -43,13 +43,13 @@ _REFUSALS = (
         ),
     ),
     _Refusal(
-        words=r"user name is empty",
+        pattern=r"user name is empty",
         code="store_login_refused",
         text=say("The discovery store at {url} requires a user name and a password."),
         advice=say("Enter the store's user name and password, or use another store."),
     ),
     _Refusal(
-        words=r"permission denied|PERMISSION_DENIED",
+        pattern=r"permission denied|PERMISSION_DENIED",
         code="store_permission",
         text=say(
             "The user has no permission to read and write {registry} in the "
@@ -61,7 +61,7 @@ _REFUSALS = (
         ),
     ),
     _Refusal(
-        words=r"http1\.x|UNIMPLEMENTED|HTTP status|Failed parsing HTTP/2",
+        pattern=r"http1\.x|UNIMPLEMENTED|HTTP status|Failed parsing HTTP/2",
         code="not_a_store",
         text=say(
             "The server at {url} is not etcd, or it expects https instead of http."
@@ -75,18 +75,18 @@ _REFUSALS = (
 
 def refused(refusal: RpcRefusal, url: str) -> BackendError:
     """The error for it, about a store at this address."""
-    said, reason = f"{refusal.words} {refusal.code}", _reason(refusal)
+    said, reason = f"{refusal.message} {refusal.code}", _reason(refusal)
     params: dict[str, Value] = {
         "url": url,
         "registry": REGISTRY,
         "words": reason,
     }
     for known in _REFUSALS:
-        if re.search(known.words, said, re.IGNORECASE):
+        if re.search(known.pattern, said, re.IGNORECASE):
             text = Text(known.text.template, params)
             advice = Text(known.advice.template, params)
             return BackendError(text, code=known.code, advice=advice)
-    if refusal.is_away:
+    if refusal.is_unreachable:
         return _unreachable(reason, url)
     return BackendError(
         say(
@@ -117,9 +117,9 @@ def _unreachable(reason: Text, url: str) -> Unavailable:
 def _reason(refusal: RpcRefusal) -> Text:
     """gRPC puts the cause last, behind addresses and inner states."""
     for words, reason in _REASONS:
-        if re.search(words, f"{refusal.words} {refusal.code}", re.IGNORECASE):
+        if re.search(words, f"{refusal.message} {refusal.code}", re.IGNORECASE):
             return reason
-    cause = _BEFORE_CAUSE.sub("", " ".join(refusal.words.split()), count=1)
+    cause = _BEFORE_CAUSE.sub("", " ".join(refusal.message.split()), count=1)
     return quote(cause.removesuffix(": OK") or refusal.code, MOST_QUOTED)
 
 

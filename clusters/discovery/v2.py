@@ -46,10 +46,10 @@ class V2Store:
                 advice=say("Use the form http://HOST:PORT."),
             )
         self._url = address.origin
-        self._caller = Caller(timeout, self._unreachable)
+        self._http = Caller(timeout, self._unreachable_error)
 
     def close(self) -> None:
-        self._caller.close()
+        self._http.close()
 
     def __enter__(self) -> Self:
         return self
@@ -59,34 +59,34 @@ class V2Store:
 
     def probe(self) -> StoreSeen:
         """Its version, and that it can be a store of v2 discovery at all."""
-        answer = self._caller.get(f"{self._url}/version")
+        answer = self._http.get(f"{self._url}/version")
         version = answer.json().get("etcdserver")
         if answer.status != _OK or not isinstance(version, str):
-            raise self._not_a_store(answer)
+            raise self._not_a_store_error(answer)
         version = str(quote(version, 40))
-        keys = self._caller.get(f"{self._url}{_ABSENT}")
+        keys = self._http.get(f"{self._url}{_ABSENT}")
         if error_code(keys) != KEY_NOT_FOUND and node_of(keys) is None:
-            raise self._refusal(keys, version)
+            raise self._error_for(keys, version)
         return StoreSeen(version=version, clock_ahead=answer.clock_ahead)
 
-    def look(self, path: str) -> TokenSeen | None:
+    def inspect(self, path: str) -> TokenSeen | None:
         """A token as it is now; None when it has neither a size nor a member."""
         return look_at(_checked(path), self._read)
 
     def write_size(self, path: str, size: int) -> None:
         """Open a token for so many members; another size is never overwritten."""
         url = f"{self._url}{_size_path(path)}?prevExist=false"
-        answer = self._caller.put(url, {"value": str(size)})
+        answer = self._http.put(url, {"value": str(size)})
         if answer.status == _CREATED and node_of(answer) is not None:
             return
         if error_code(answer) != ALREADY_EXISTS:
-            raise self._refusal(answer)
+            raise self._error_for(answer)
         found = self._read(_size_path(path))
         if found is not None and found.get("value") == str(size):
             return
         raise other_size(str((found or {}).get("value", "")), size)
 
-    def forget(self, path: str) -> None:
+    def delete_token(self, path: str) -> None:
         """Remove a token and whoever registered under it; fine when it is gone."""
         self._delete(f"{_checked(path)}?dir=true&recursive=true")
 
@@ -97,33 +97,33 @@ class V2Store:
         self._delete(f"{_checked(path)}/{member_id}")
 
     def _delete(self, path: str) -> None:
-        answer = self._caller.delete(f"{self._url}{path}")
+        answer = self._http.delete(f"{self._url}{path}")
         if answer.status != _OK and error_code(answer) != KEY_NOT_FOUND:
-            raise self._refusal(answer)
+            raise self._error_for(answer)
 
     def _read(self, path: str) -> dict[str, Any] | None:
         """A node of the store; None when there is none."""
-        answer = self._caller.get(f"{self._url}{path}")
+        answer = self._http.get(f"{self._url}{path}")
         node = node_of(answer)
         if node is None and error_code(answer) != KEY_NOT_FOUND:
-            raise self._refusal(answer)
+            raise self._error_for(answer)
         return node
 
-    def _refusal(self, answer: Answer, version: str = "") -> BackendError:
+    def _error_for(self, answer: Answer, version: str = "") -> BackendError:
         said = answer.json().get("message")
         if isinstance(said, str):
-            return self._said_no(answer, said)
+            return self._store_error(answer, said)
         if answer.status == _NOT_FOUND and not answer.is_html:
-            return self._without_v2(version)
+            return self._no_v2_error(version)
         if answer.status >= _SERVER_FAILS:
-            return self._unreachable(answer.as_said)
-        return self._not_a_store(answer)
+            return self._unreachable_error(answer.summary)
+        return self._not_a_store_error(answer)
 
-    def _said_no(self, answer: Answer, said: str) -> BackendError:
+    def _store_error(self, answer: Answer, said: str) -> BackendError:
         """A store that cannot do it now says so in its own form, with a 5xx."""
         words = quote(said, MOST_QUOTED)
         if answer.status >= _SERVER_FAILS:
-            return self._unreachable(words)
+            return self._unreachable_error(words)
         return BackendError(
             say(
                 "The store at {url} returned an error: {words}",
@@ -134,7 +134,7 @@ class V2Store:
             advice=say("Use a new token, or check the store's log."),
         )
 
-    def _without_v2(self, version: str) -> BackendError:
+    def _no_v2_error(self, version: str) -> BackendError:
         params = {"url": self._url, "version": version}
         text = say("The etcd at {url} does not serve the v2 API.", **params)
         if version:
@@ -143,18 +143,18 @@ class V2Store:
             )
         return BackendError(text, code="store_without_v2", advice=_USE_OLDER)
 
-    def _not_a_store(self, answer: Answer) -> BackendError:
+    def _not_a_store_error(self, answer: Answer) -> BackendError:
         return BackendError(
             say(
                 "The server at {url} is not etcd: {reason}",
                 url=self._url,
-                reason=answer.as_said,
+                reason=answer.summary,
             ),
             code="not_a_store",
             advice=_CHECK_STORE,
         )
 
-    def _unreachable(self, reason: Text) -> Unavailable:
+    def _unreachable_error(self, reason: Text) -> Unavailable:
         return Unavailable(
             say(
                 "The discovery store at {url} does not answer: {reason}",

@@ -52,16 +52,16 @@ class V3Store:
 
         Some releases tell their version to administrators only; it is not needed.
         """
-        self._call(self._ask_rights)
+        self._call(self._check_permission)
         try:
-            version = self._call(self._ask_version)
+            version = self._call(self._get_version)
         except BackendError as refusal:
             if refusal.code != "store_permission":
                 raise
             version = ""
         return StoreSeen(version=str(quote(version, 40)))
 
-    def look(self, token: str) -> TokenSeen | None:
+    def inspect(self, token: str) -> TokenSeen | None:
         """A token as it is now; None when it has neither a size nor a member."""
         return self._call(lambda client: self._read(client, _prefix(token)))
 
@@ -72,7 +72,7 @@ class V3Store:
         if found != str(size):
             raise other_size(found, size)
 
-    def forget(self, token: str) -> None:
+    def delete_token(self, token: str) -> None:
         """Remove a token and whoever registered under it; fine when it is gone."""
         prefix = f"{_prefix(token)}/"
         self._call(lambda client: self._delete(client, prefix, _end_of(prefix)))
@@ -90,7 +90,7 @@ class V3Store:
         except RpcRefusal as refusal:
             raise refused(refusal, self._url) from refusal
 
-    def _ask_version(self, client: Any) -> str:
+    def _get_version(self, client: Any) -> str:
         from clusters.etcd.compat import etcdrpc
 
         status = client.maintenancestub.Status(
@@ -98,7 +98,7 @@ class V3Store:
         )
         return str(status.version)
 
-    def _ask_rights(self, client: Any) -> None:
+    def _check_permission(self, client: Any) -> None:
         """Check the write permission with a transaction that never writes.
 
         etcd checks the permission anyway. The condition is never true: no revision is

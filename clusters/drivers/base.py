@@ -140,11 +140,11 @@ class Rescuing:
 class Rescued:
     """The member's database with its whole WAL applied, as a local file.
 
-    `told` describes the content where the file is not in etcd's format (fake hosts).
+    `contents` describes the content where the file is not in etcd's format (fake hosts).
     """
 
     database: Path
-    told: Restored | None = None
+    contents: Restored | None = None
 
 
 class HostDriver(Protocol):

@@ -43,58 +43,58 @@ class MemoryDriver:
 
     def facts(self) -> HostFacts:
         try:
-            return HostFacts.from_json(self._ask("facts"))
+            return HostFacts.from_json(self._call("facts"))
         except BackendError as error:
             return HostFacts(
                 usable=False, code=error.code, reason=error.text, cure=error.advice
             )
 
     def find_image(self, reference: str) -> ImageSeen | None:
-        seen = self._ask("find_image", reference)
+        seen = self._call("find_image", reference)
         return ImageSeen(**seen) if seen else None
 
     def find_network(self, name: str) -> ObjectSeen | None:
-        seen = self._ask("find_network", name)
+        seen = self._call("find_network", name)
         return ObjectSeen(**seen) if seen else None
 
     def find_volume(self, name: str) -> VolumeSeen | None:
-        seen = self._ask("find_volume", name)
+        seen = self._call("find_volume", name)
         return VolumeSeen(**seen) if seen else None
 
     def find_instance(self, name: str) -> InstanceSeen | None:
-        seen = self._ask("find_instance", name)
+        seen = self._call("find_instance", name)
         return _instance(seen) if seen else None
 
     def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
-        return tuple(map(_instance, self._ask("find_all", installation)))
+        return tuple(map(_instance, self._call("find_all", installation)))
 
     def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
-        return tuple(ObjectSeen(**o) for o in self._ask("find_volumes", installation))
+        return tuple(ObjectSeen(**o) for o in self._call("find_volumes", installation))
 
     def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
-        return tuple(ObjectSeen(**o) for o in self._ask("find_networks", installation))
+        return tuple(ObjectSeen(**o) for o in self._call("find_networks", installation))
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
-        config = self._ask("instance_config", instance_id)
+        config = self._call("instance_config", instance_id)
         return InstanceConfig(**{**config, "flags": tuple(config["flags"])})
 
     def holds_data(self, instance_id: str) -> bool:
-        return bool(self._ask("holds_data", instance_id))
+        return bool(self._call("holds_data", instance_id))
 
     def names_on_network(self, network: str) -> Mapping[str, str]:
-        names: dict[str, str] = self._ask("names_on_network", network)
+        names: dict[str, str] = self._call("names_on_network", network)
         return names
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        busy = self._ask("busy_ports", address, list(ports))
+        busy = self._call("busy_ports", address, list(ports))
         return {int(port): owner for port, owner in busy.items()}
 
     def is_inside(self, network: str) -> bool | None:
-        inside: bool | None = self._ask("is_inside", network)
+        inside: bool | None = self._call("is_inside", network)
         return inside
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
-        return tuple(self._ask("log_tail", name, lines))
+        return tuple(self._call("log_tail", name, lines))
 
     def free_bytes(self, volume: str) -> int | None:  # noqa: ARG002
         return self.facts().disk_free
@@ -103,7 +103,7 @@ class MemoryDriver:
         return "/var/lib/etcd"
 
     def endpoint(self, name: str, published: str) -> str:
-        found: str = self._ask("endpoint", name, published)
+        found: str = self._call("endpoint", name, published)
         return found
 
     def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
@@ -131,36 +131,36 @@ class MemoryDriver:
     def create_network(
         self, name: str, labels: Mapping[str, str], subnet: str = ""
     ) -> None:
-        self._ask("create_network", name, dict(labels), subnet)
+        self._call("create_network", name, dict(labels), subnet)
 
     def subnets(self) -> tuple[str, ...]:
-        return tuple(self._ask("subnets"))
+        return tuple(self._call("subnets"))
 
     def network_subnet(self, name: str) -> str:
-        return str(self._ask("network_subnet", name))
+        return str(self._call("network_subnet", name))
 
     def address_of(self, network: str, name: str) -> str:
-        return str(self._ask("address_of", network, name))
+        return str(self._call("address_of", network, name))
 
     def connect_instance(
         self, network: str, instance_id: str, aliases: tuple[str, ...]
     ) -> None:
-        self._ask("connect_instance", instance_id, network, aliases)
+        self._call("connect_instance", instance_id, network, aliases)
 
     def disconnect_instance(self, network: str, instance_id: str) -> None:
-        self._ask("disconnect_instance", instance_id, network)
+        self._call("disconnect_instance", instance_id, network)
 
     def remove_network(self, network_id: str) -> None:
-        self._ask("remove_network", network_id)
+        self._call("remove_network", network_id)
 
     def join_network(self, network: str) -> None:
-        self._ask("join_network", network)
+        self._call("join_network", network)
 
     def leave_network(self, network: str) -> None:
-        self._ask("leave_network", network)
+        self._call("leave_network", network)
 
     def create_volume(self, name: str, labels: Mapping[str, str]) -> None:
-        self._ask("create_volume", name, dict(labels))
+        self._call("create_volume", name, dict(labels))
 
     def restore_volume(
         self,
@@ -168,63 +168,63 @@ class MemoryDriver:
         progress: Progress,  # noqa: ARG002
         stop: Stop,  # noqa: ARG002
     ) -> None:
-        self._ask("restore_volume", asked.volume, dict(asked.labels), *_content(asked))
+        self._call("restore_volume", asked.volume, dict(asked.labels), *_content(asked))
 
     def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:  # noqa: ARG002
-        told = self._ask("try_snapshot", asked.volume, revision, *_content(asked))
+        told = self._call("try_snapshot", asked.volume, revision, *_content(asked))
         return Restored(**told)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(v for v in self.facts().versions if not v.startswith("3.4."))
 
     def wal_position(self, asked: Rescuing) -> Position | None:
-        found = self._ask("wal_position", asked.volume)
+        found = self._call("wal_position", asked.volume)
         return Position(*found) if found else None
 
     @contextmanager
     def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002
-        told = self._ask("rescue", asked.volume)
+        told = self._call("rescue", asked.volume)
         scratch.write_bytes(bytes.fromhex(told.pop("copy")))
-        yield Rescued(database=scratch, told=Restored(**told))
+        yield Rescued(database=scratch, contents=Restored(**told))
 
     def remove_volume(self, name: str) -> None:
-        self._ask("remove_volume", name)
+        self._call("remove_volume", name)
 
     def create_instance(self, launch: Launch) -> None:
         content = asdict(launch) | {"labels": dict(launch.labels)}
-        self._ask("create_instance", content)
+        self._call("create_instance", content)
 
     def files_dir(self, name: str) -> str:  # noqa: ARG002
         return "/var/lib/etcd/discovery"
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        self._ask("put_files", instance_id, dict(files))
+        self._call("put_files", instance_id, dict(files))
 
     def create_service(self, service: Service) -> None:
         content = asdict(service)
         content |= {"labels": dict(service.labels), "files": dict(service.files)}
-        self._ask("create_service", content)
+        self._call("create_service", content)
 
     def start_service(self, instance_id: str, files: Mapping[str, str]) -> None:
-        self._ask("start_service", instance_id, dict(files))
+        self._call("start_service", instance_id, dict(files))
 
     def published_udp(self, name: str, port: int) -> str:
-        return str(self._ask("published_udp", name, port))
+        return str(self._call("published_udp", name, port))
 
     def start_instance(self, instance_id: str) -> None:
-        self._ask("start_instance", instance_id)
+        self._call("start_instance", instance_id)
 
     def remove_instance(self, instance_id: str) -> None:
-        self._ask("remove_instance", instance_id)
+        self._call("remove_instance", instance_id)
 
     def stop_instance(self, instance_id: str) -> None:
-        self._ask("stop_instance", instance_id)
+        self._call("stop_instance", instance_id)
 
     def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
         verb = "set_restart_policy" if restarts else "unset_restart_policy"
-        self._ask(verb, instance_id)
+        self._call(verb, instance_id)
 
-    def _ask(self, verb: str, *args: Any) -> Any:
+    def _call(self, verb: str, *args: Any) -> Any:
         return ask(self._socket_path, verb, *args)
 
 

@@ -35,7 +35,7 @@ def hear(
     if held and not _is_changed_now(cluster):
         reports = {**reports, **held}
     heard = sort_out(spec, own, reports, running=())
-    if any(said.instead == Squatter.ETCD for said in heard.reports.values()):
+    if any(said.port_holder == Squatter.ETCD for said in heard.reports.values()):
         return sort_out(spec, own, reports, _lasting(cluster, spec, seen))
     if not cluster.etcd_id:
         _keep_id(cluster, spec, heard)
@@ -77,7 +77,7 @@ def _held_ports(
     one can take as long as a timeout.
     """
     return {
-        member.name: replace(said, instead=Squatter.SILENT)
+        member.name: replace(said, port_holder=Squatter.SILENT)
         for member in spec.peers
         for said in [reports[member.name]]
         for there in [seen.hosts[member.host].instances.get(spec.instance(member))]

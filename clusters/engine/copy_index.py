@@ -25,32 +25,32 @@ class CopyIndex:
     """The PlaceCopy rows of one place."""
 
     def __init__(self, place: Place, files: SnapshotPlace, pace: Pace) -> None:
-        self._place = place
+        self._destination = place
         self._files = files
-        self._pace = pace
+        self._interrupter = pace
 
     def refresh(self) -> None:
         """List the place, and read the manifests that are new or have changed."""
         there = self._files.manifest_times()
-        known = dict(self._place.copies.values_list("snapshot__key", "pinned"))
+        known = dict(self._destination.copies.values_list("snapshot__key", "pinned"))
         for key in known.keys() - there.keys():
-            self._place.copies.filter(snapshot__key=key).delete()
-        listed = self._place.listed_at
+            self._destination.copies.filter(snapshot__key=key).delete()
+        listed = self._destination.listed_at
         for key in sorted(there, key=lambda key: key.rpartition("/")[2], reverse=True):
-            self._pace.check()
+            self._interrupter.check()
             has_changed = listed is None or there[key] > listed - _CLOCK_SKEW
             if has_changed or known.get(key) is None:
                 self.read(key)
 
     def read(self, key: str) -> None:
         """Take over what one manifest says now. This can cancel a pending deletion."""
-        stored = self._files.stored(key)
+        stored = self._files.read_stored_manifest(key)
         if stored is not None and stored.manifest.key == key:
             self._record(key, stored)
 
     def write_pins(self) -> None:
-        for copy in unwritten_pins(self._place).select_related("snapshot"):
-            self._pace.check()
+        for copy in unwritten_pins(self._destination).select_related("snapshot"):
+            self._interrupter.check()
             self._files.pin(copy.snapshot.key, pinned=copy.snapshot.pinned)
             PlaceCopy.objects.filter(pk=copy.pk).update(pinned=copy.snapshot.pinned)
 
@@ -61,7 +61,7 @@ class CopyIndex:
         Snapshot.objects.bulk_create([new], ignore_conflicts=True)
         rows = Snapshot.objects.filter(key=key)
         row = rows.select_for_update().get()
-        copy, _ = PlaceCopy.objects.get_or_create(place=self._place, snapshot=row)
+        copy, _ = PlaceCopy.objects.get_or_create(place=self._destination, snapshot=row)
         if copy.pinned is None:
             copy.is_foreign = _is_foreign(row, stored)
         pinned = stored.manifest.pinned

@@ -57,39 +57,39 @@ class Copier:
         shelf: Shelf,
         pace: Pace,
     ) -> None:
-        self._place = place
+        self._destination = place
         self._files = files
-        self._shelf = shelf
+        self._catalog = shelf
         self._pace = pace
         self.index = CopyIndex(place, files, pace)
 
-    def bring_back(self, row: Snapshot) -> None:
+    def download(self, row: Snapshot) -> None:
         """Download one snapshot, unless it arrives from another place first."""
-        with _locked(self._shelf.folder.data(row.key).parent):
-            if not asked_back(self._place).filter(snapshot=row).exists():
+        with _locked(self._catalog.folder.data(row.key).parent):
+            if not asked_back(self._destination).filter(snapshot=row).exists():
                 return
             taken = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
-            self._shelf.folder.begin_anew(row.key)
-            pieces = _compared(self._files.pieces(row.key), taken.sha256)
-            self._shelf.folder.save(taken, self._pace.of(pieces), self._pace.check)
+            self._catalog.folder.discard_partial(row.key)
+            pieces = _compared(self._files.read_chunks(row.key), taken.sha256)
+            self._catalog.folder.save(taken, self._pace.wrap(pieces), self._pace.check)
             Snapshot.objects.filter(pk=row.pk).update(
                 is_here=True, wanted_here=False, fetched_at=timezone.now()
             )
 
-    def take_away(self) -> None:
+    def delete_removed(self) -> None:
         """Delete the copies of deleted snapshots, unless another panel needs them."""
-        for copy in deleted(self._place).select_related("snapshot"):
+        for copy in deleted(self._destination).select_related("snapshot"):
             self._pace.check()
             self.index.read(copy.snapshot.key)
-            if deleted(self._place).filter(pk=copy.pk).exists():
+            if deleted(self._destination).filter(pk=copy.pk).exists():
                 self._files.remove(copy.snapshot.key)
                 copy.delete()
 
-    def copy(self, row: Snapshot) -> bool:
+    def upload(self, row: Snapshot) -> bool:
         """Upload one snapshot; False if it was deleted meanwhile."""
         self._pace.check()
-        taken = self._shelf.folder.manifest(row.key)
-        if taken is None and row.key in self._shelf.folder.keys():  # noqa: SIM118
+        taken = self._catalog.folder.manifest(row.key)
+        if taken is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
             raise BackendError(
                 say(
                     "The snapshot {name} on the panel's disk is damaged or unreadable.",
@@ -100,32 +100,36 @@ class Copier:
             )
         if taken is None:
             return False
-        self._files.save(taken, self._pace.of(self._read(row.key)), Installation.mark())
+        self._files.save(
+            taken, self._pace.wrap(self._read(row.key)), Installation.mark()
+        )
         if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
             self._files.remove(row.key)  # it would come back as a new one
             return False
         copy, _ = PlaceCopy.objects.get_or_create(
-            place=self._place, snapshot=row, defaults={"pinned": taken.pinned}
+            place=self._destination, snapshot=row, defaults={"pinned": taken.pinned}
         )
-        if self._wants_comparison(row):
-            self._compare(copy, taken)
+        if self._needs_read_back(row):
+            self._read_back(copy, taken)
         return True
 
-    def _wants_comparison(self, row: Snapshot) -> bool:
-        if self._place.rejects_checksums:
+    def _needs_read_back(self, row: Snapshot) -> bool:
+        if self._destination.rejects_checksums:
             return True
         since = timezone.now() - _COMPARED_EVERY
-        copies = PlaceCopy.objects.filter(place=self._place, compared_at__gt=since)
+        copies = PlaceCopy.objects.filter(
+            place=self._destination, compared_at__gt=since
+        )
         return not copies.filter(snapshot__cluster_uuid=row.cluster_uuid).exists()
 
-    def _compare(self, copy: PlaceCopy, taken: Manifest) -> None:
+    def _read_back(self, copy: PlaceCopy, taken: Manifest) -> None:
         """A server may say yes, and keep something else."""
         try:
-            back = _compared(self._files.pieces(taken.key), taken.sha256)
-            for _piece in self._pace.of(back):
+            back = _compared(self._files.read_chunks(taken.key), taken.sha256)
+            for _piece in self._pace.wrap(back):
                 pass
         except BackendError as error:
-            if error.code in DAMAGED or self._place.rejects_checksums:
+            if error.code in DAMAGED or self._destination.rejects_checksums:
                 self._files.remove(taken.key)
                 copy.delete()
             raise
@@ -133,7 +137,7 @@ class Copier:
         copy.save(update_fields=["compared_at"])
 
     def _read(self, key: str) -> Iterator[bytes]:
-        path = self._shelf.folder.data(key)
+        path = self._catalog.folder.data(key)
         with refusals_told(path), path.open("rb") as file:
             while piece := file.read(_PIECE_BYTES):
                 yield piece

@@ -31,9 +31,9 @@ _CHANGES = {
     StepKind.JOIN_CLUSTER,
     StepKind.AWAIT_MEMBER,
     StepKind.STOP_MEMBER,
-    StepKind.KEEP_OPTIONS,
-    StepKind.KEEP_VERSION,
-    StepKind.KEEP_DATA,
+    StepKind.COMMIT_OPTIONS,
+    StepKind.COMMIT_VERSION,
+    StepKind.COMMIT_DATA,
     StepKind.FORGET_MEMBER,
     StepKind.REMOVE_OLD_DATA,
 }
@@ -83,7 +83,7 @@ def _write(operation: Operation, record: StepRecord, target: ClusterSpec) -> Non
     cluster.old_data = [
         asdict(replace(old, since=old.since or since)) for old in spec.old_data
     ]
-    if record.kind == StepKind.KEEP_DATA:
+    if record.kind == StepKind.COMMIT_DATA:
         _write_data(cluster, spec)
         is_whole = operation.kind == Kind.RESTORE
         earlier = {
@@ -170,9 +170,9 @@ def _restored(
 
 # Steps that change nothing but the definition.
 _NOTED = {
-    StepKind.KEEP_OPTIONS: _configured,
-    StepKind.KEEP_VERSION: _released,
-    StepKind.KEEP_DATA: _restored,
+    StepKind.COMMIT_OPTIONS: _configured,
+    StepKind.COMMIT_VERSION: _released,
+    StepKind.COMMIT_DATA: _restored,
 }
 
 

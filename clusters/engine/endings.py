@@ -187,16 +187,16 @@ def _standing(row: Operation) -> Standing:
     return Standing(
         rules=row.rules,
         touched=row.touched,
-        keeps=row.keep,
+        keep_on_failure=row.keep,
         ending=Ended(row.ending) if row.ending else None,
         may_hold_data=_may_hold_data(row),
         cancelled_by=row.cancel_actor if is_cancelled else None,
         is_delete=row.removes,
         paused_by=row.pause_actor,
-        takes_back=row.takes_back,
+        rolls_back_turn=row.takes_back,
         pauses_on_failure=row.request.get("pause_on_failure", False),
         is_applied=is_applied(row),
-        course=course_of(row),
+        progress=course_of(row),
     )
 
 
@@ -304,7 +304,7 @@ def _turn_back(
 
 
 def _way_back(operation: Operation, to: Ended) -> WayBack:
-    rules = operation.rules.way_back
+    rules = operation.rules.rollback
     if rules and operation.cluster is not None:
         now, planned = operation.cluster.to_spec(), spec_of(operation)
         tools = wiring.tools_for(now)
@@ -323,8 +323,8 @@ def _way_back(operation: Operation, to: Ended) -> WayBack:
             return WayBack(plan_keep_restored(planned), planned, advice=advice)
         spec = rules.target(now, planned, _stopped(operation))
         latest = course_of(operation).latest
-        if to == Ended.PAUSED and rules.one and latest:
-            spec = rules.one(now, planned, latest)
+        if to == Ended.PAUSED and rules.turn_target and latest:
+            spec = rules.turn_target(now, planned, latest)
         seen = observe(spec, tools)
         return WayBack(rules.planner(spec, seen), spec, pinned(seen))
     if operation.plan is None or not (operation.touched or _may_hold_data(operation)):

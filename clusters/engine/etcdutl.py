@@ -16,7 +16,7 @@ def ensure_etcdutl(job: Job, host: str) -> str:
     own = Version.parse(spec.version)
     if spec.capabilities.images and (own is None or own >= least):
         return job.images.get(host) or ensure_image(job, host, spec.version, spec.image)
-    present = map(known_version, job.tools.drivers[host].etcdutl_versions())
+    present = map(known_version, job.backends.drivers[host].etcdutl_versions())
     suitable = [version for version in present if version and version >= least]
     if suitable:
         image = ensure_image(job, host, str(max(suitable)))
@@ -27,9 +27,9 @@ def ensure_etcdutl(job: Job, host: str) -> str:
 
 def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
     """The pinned image or binary of an etcd version, pulled if it is missing."""
-    driver, reference = job.tools.drivers[host], version
+    driver, reference = job.backends.drivers[host], version
     if job.spec.capabilities.images:
-        reference = full_reference(image, job.tools.repositories[host], version)
+        reference = full_reference(image, job.backends.repositories[host], version)
     found = driver.find_image(reference)
     if found is None:
         driver.pull_image(reference, job.progress, job.stop)
@@ -42,11 +42,11 @@ def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
 def _download(job: Job, host: str) -> str:
     """Try each release line: a mirror may carry only some of them."""
     errors = []
-    for line in sorted(line for line in LINES if line >= FIRST_WITH_BUMP.line):
+    for line in sorted(line for line in LINES if line >= FIRST_WITH_BUMP.major_minor):
         try:
             return ensure_image(job, host, str(LINES[line].newest))
         except BackendError as error:
-            if job.stop() or not job.tools.drivers[host].facts().usable:
+            if job.stop() or not job.backends.drivers[host].facts().usable:
                 raise
             errors.append(error)
     if not job.spec.raises_revision:

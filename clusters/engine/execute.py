@@ -40,7 +40,7 @@ HANDLERS: dict[StepKind, Handler] = {
     StepKind.PULL_IMAGE: images.PullImage(),
     StepKind.CREATE_NETWORK: networks.CreateNetwork(),
     StepKind.JOIN_NETWORK: networks.JoinNetwork(),
-    StepKind.PREPARE_TICKET: meeting.PrepareTicket(),
+    StepKind.PREPARE_DISCOVERY: meeting.PrepareTicket(),
     StepKind.ATTACH_STORE: meeting.AttachStore(),
     StepKind.CREATE_DNS: dns.CreateDns(),
     StepKind.START_DNS: dns.StartDns(),
@@ -61,18 +61,18 @@ HANDLERS: dict[StepKind, Handler] = {
     StepKind.VERIFY_WRITES: writes.VerifyWrites(),
     StepKind.TAKE_SNAPSHOT: snapshots.TakeSnapshot(),
     StepKind.COPY_FIRST: snapshots.CopyFirst(),
-    StepKind.PROVE_SNAPSHOT: restoring.ProveSnapshot(),
+    StepKind.VERIFY_SNAPSHOT: restoring.ProveSnapshot(),
     StepKind.PREPARE_RESTORE: restoring.PrepareRestore(),
-    StepKind.SAVE_EARLIER_DATA: rescuing.SaveEarlierData(),
+    StepKind.SAVE_PREVIOUS_DATA: rescuing.SaveEarlierData(),
     StepKind.SAVE_RUNNING_DATA: rescuing.SaveRunningData(),
-    StepKind.RESCUE_DATA: rescuing.RescueData(),
+    StepKind.TAKE_OFFLINE_SNAPSHOT: rescuing.RescueData(),
     StepKind.RESTORE_DATA: restoring.RestoreData(),
-    StepKind.KEEP_DATA: restoring.KeepData(),
-    StepKind.KEEP_OPTIONS: changing.KeepOptions(),
+    StepKind.COMMIT_DATA: restoring.KeepData(),
+    StepKind.COMMIT_OPTIONS: changing.KeepOptions(),
     StepKind.PREPARE_DOWNGRADE: releases.PrepareDowngrade(),
-    StepKind.KEEP_VERSION: releases.KeepVersion(),
+    StepKind.COMMIT_VERSION: releases.KeepVersion(),
     StepKind.UNSET_RESTART_POLICY: members.UnsetRestartPolicy(),
-    StepKind.REMOVE_STRANGER: membership.RemoveStranger(),
+    StepKind.REMOVE_UNKNOWN_MEMBER: membership.RemoveStranger(),
     StepKind.LEAVE_CLUSTER: membership.LeaveCluster(),
     StepKind.JOIN_CLUSTER: membership.JoinCluster(),
     StepKind.PROMOTE_MEMBER: membership.PromoteMember(),
@@ -112,8 +112,8 @@ def execute(job: Job) -> Outcome:
 
 
 def _attempt(handler: Handler, job: Job) -> Outcome:
-    seen = handler.look(job)
-    outcome = handler.judge(job, seen)
+    seen = handler.observe(job)
+    outcome = handler.evaluate(job, seen)
     if outcome is not None:
         return outcome
     # The border is before the fence: whoever slept there past its lease is stopped.
@@ -122,7 +122,7 @@ def _attempt(handler: Handler, job: Job) -> Outcome:
     with fenced(job.guard):
         error = _act(handler, job, seen)
     failpoints.reach(job.step.kind, "after_call")
-    outcome = handler.after(job, handler.look(job))
+    outcome = handler.verify(job, handler.observe(job))
     if outcome is not None:
         return outcome
     if error is not None:
@@ -132,7 +132,7 @@ def _attempt(handler: Handler, job: Job) -> Outcome:
 
 def _act(handler: Handler, job: Job, seen: Any) -> BackendError | None:
     try:
-        handler.act(job, seen)
+        handler.apply(job, seen)
     except Unavailable:
         raise
     except BackendError as error:

@@ -51,7 +51,7 @@ class Inventory:
                 host=host, instance=seen, config=config, is_recorded=is_recorded
             )
         return Found(
-            members={name: self._probed(one) for name, one in members.items()},
+            members={name: self._probe(one) for name, one in members.items()},
             volumes=self._found_volumes(members),
             repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
         )
@@ -111,7 +111,7 @@ class Inventory:
                 )
         return tuple(found.values())
 
-    def _probed(self, found: FoundMember) -> FoundMember:
+    def _probe(self, found: FoundMember) -> FoundMember:
         if found.instance.state != RunState.RUNNING:
             return found
         spec = _alone(self.spec, found)

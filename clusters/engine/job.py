@@ -26,12 +26,12 @@ class Tools:
     drivers: Mapping[str, Driver]
     etcd: Callable[[ClusterSpec], Connection]
     discovery: Discovery
-    meeting: Meeting
+    discovery_context: Meeting
     installation: str
     facts: Mapping[str, HostFacts]
     repositories: Mapping[str, str]
     bootstrap_limit: timedelta
-    shelf: Shelf
+    catalog: Shelf
     login: Login | None = None
 
 
@@ -40,15 +40,15 @@ class Job:
     """One attempt at one step.
 
     `guard` raises when the lease is lost; it is called right before the one call that
-    changes something. `images` are the pinned images of the hosts; in `heard` is kept
-    what the members said last, in `made` what this attempt got from outside. `formed`:
+    changes something. `images` are the pinned images of the hosts; in `reports` is kept
+    what the members said last, in `scratch` what this attempt got from outside. `formed`:
     the cluster was whole before, so that its members have data. `waited` counts the
     seconds since the step began.
     """
 
     spec: ClusterSpec
     step: Step
-    tools: Tools
+    backends: Tools
     operation: str
     fence: int
     guard: Callable[[], None]
@@ -56,15 +56,15 @@ class Job:
     progress: Progress
     images: Mapping[str, str] = field(default_factory=dict)
     attempts: int = 1
-    heard: dict[str, MemberReport] = field(default_factory=dict)
+    reports: dict[str, MemberReport] = field(default_factory=dict)
     accepted: frozenset[str] = frozenset()
-    made: dict[str, str] = field(default_factory=dict)
+    scratch: dict[str, str] = field(default_factory=dict)
     formed: bool = False
     waited: float = 0.0
 
     @property
     def driver(self) -> Driver:
-        return self.tools.drivers[self.step.host]
+        return self.backends.drivers[self.step.host]
 
     @property
     def networks(self) -> NetworkDriver:
@@ -72,7 +72,7 @@ class Job:
 
     @property
     def etcd(self) -> Connection:
-        return self.tools.etcd(self.spec)
+        return self.backends.etcd(self.spec)
 
     @property
     def member(self) -> MemberSpec:
@@ -89,7 +89,7 @@ class Job:
     @property
     def labels(self) -> dict[str, str]:
         return object_labels(
-            installation=self.tools.installation,
+            installation=self.backends.installation,
             cluster=self.spec.name,
             operation=self.operation,
             fence=self.fence,
@@ -97,4 +97,4 @@ class Job:
 
     def owns(self, seen: ObjectSeen) -> bool:
         """Whether a thing is this cluster's, and no later claim has made it."""
-        return seen.belongs_to(self.tools.installation, self.spec.name)
+        return seen.belongs_to(self.backends.installation, self.spec.name)

@@ -55,7 +55,7 @@ class Asked(NamedTuple):
 
     cancel: bool
     pause: bool
-    take_back: bool
+    roll_back_member: bool
 
 
 class Journal:
@@ -92,11 +92,11 @@ class Journal:
                 .update(
                     writes=number,
                     last_event=F("last_event") + len(lines),
-                    **{"lease_until": Now() + self.lease.lasts, **changes},
+                    **{"lease_until": Now() + self.lease.duration, **changes},
                 )
             )
             if not changed:
-                self._refuse_unless_written(number)
+                self._require_already_written(number)
                 return
             if lines:
                 row = Operation.objects.values_list("last_event", flat=True)
@@ -105,7 +105,7 @@ class Journal:
                 body()
         self._writes = number
 
-    def _refuse_unless_written(self, number: int) -> None:
+    def _require_already_written(self, number: int) -> None:
         """Detect a commit whose confirmation was lost, so that it is not repeated."""
         same_claim = Operation.objects.filter(
             pk=self.operation.pk, fence=self.operation.fence, writes=number
@@ -211,7 +211,7 @@ class Journal:
             owner="", lease_until=None, next_run_at=Now() + timedelta(seconds=retry_in)
         )
 
-    def asked(self) -> Asked:
+    def get_user_requests(self) -> Asked:
         """What people have asked for by now; also notices a lost lease."""
         rows = Operation.objects.filter(pk=self.operation.pk, state__in=ACTIVE)
         columns = ("fence", "cancel_requested_at", "pause_actor", "takes_back")

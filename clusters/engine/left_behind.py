@@ -64,6 +64,6 @@ def _id_now(spec: ClusterSpec, name: str) -> str:
 
 def _is_moving(cluster: Cluster) -> bool:
     """Members may just be made here, and the definition does not know it yet."""
-    paused = kinds(lambda rules: rules.pauses_watch)
+    paused = kinds(lambda rules: rules.pauses_health_checks)
     running = Operation.objects.filter(cluster_name=cluster.name, state__in=ACTIVE)
     return running.filter(kind__in=paused).exists()

@@ -16,11 +16,11 @@ STEP_LIMITS: dict[StepKind, timedelta] = {
     StepKind.DEFRAGMENT: timedelta(minutes=30),
     StepKind.TAKE_SNAPSHOT: timedelta(minutes=60),
     StepKind.COPY_FIRST: timedelta(minutes=60),
-    StepKind.PROVE_SNAPSHOT: timedelta(minutes=60),
+    StepKind.VERIFY_SNAPSHOT: timedelta(minutes=60),
     StepKind.PREPARE_RESTORE: timedelta(minutes=60),
-    StepKind.SAVE_EARLIER_DATA: timedelta(minutes=60),
+    StepKind.SAVE_PREVIOUS_DATA: timedelta(minutes=60),
     StepKind.SAVE_RUNNING_DATA: timedelta(minutes=60),
-    StepKind.RESCUE_DATA: timedelta(minutes=60),
+    StepKind.TAKE_OFFLINE_SNAPSHOT: timedelta(minutes=60),
     StepKind.RESTORE_DATA: timedelta(minutes=60),
 }
 # The wait for registrations times out first: it knows which members are missing.

@@ -46,7 +46,7 @@ def failed(record: StepRecord, outcome: Failed) -> Line:
 
 
 def held(operation: Operation, problem: Failed | None) -> Line:
-    how_far = operation.rules.how_far(course_of(operation))
+    how_far = operation.rules.describe_progress(course_of(operation))
     text = say("Paused. {how_far}", how_far=how_far)
     if problem is None:
         return Line(code="paused", text=text)

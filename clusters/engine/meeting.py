@@ -15,14 +15,14 @@ class Meeting:
     """What the steps of a mode work with; all is dialled when it is first used.
 
     `store` makes the registry of a ticket whose tokens the panel writes, `service` that
-    of the public service; `offer` is the store's definition, when this panel has one.
+    of the public service; `candidate` is the store's definition, when this panel has one.
     """
 
     store: Callable[[Ticket], WritableRegistry]
     service: Callable[[str], Registry]
     issuer: Callable[[str], Issuer]
     name_servers: Callable[[tuple[str, ...]], NameServers]
-    offer: StoreOffer | None = None
+    candidate: StoreOffer | None = None
     access: StoreAccess = OPEN_ACCESS
     dns_image: str = ""
     old_dns_image: str = ""

@@ -39,12 +39,12 @@ def of_data(
 ) -> dict[str, Any]:
     """The same for one whose data is gone or cannot be read."""
     host, volume = seen.hosts[member.host], lost.volume_of(spec, member, seen)
-    if not host.facts.usable or (volume is not None and not volume.refusal):
+    if not host.facts.usable or (volume is not None and not volume.read_error):
         return {}
     if volume is not None:
         then = lost.starts(hands_off)
-        cure = say("{first} {then}", first=volume.cure, then=then)
-        return _told(volume.refusal, cure, lost.UNREADABLE)
+        cure = say("{first} {then}", first=volume.advice, then=then)
+        return _told(volume.read_error, cure, lost.UNREADABLE)
     instance = host.instances.get(spec.instance(member))
     if instance is not None and instance.state == RunState.RUNNING:
         return _told(lost.going(spec, member), lost.save_now(spec, member), lost.GOING)

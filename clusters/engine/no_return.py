@@ -21,5 +21,5 @@ def is_past_return(now: ClusterSpec, planned: ClusterSpec, tools: Tools) -> bool
             calls = tools.etcd(now).maintenance(member.name)
             works_as = Version.parse(calls.releases().cluster)
             if works_as is not None:
-                return works_as.line > before.line
+                return works_as.major_minor > before.major_minor
     return False

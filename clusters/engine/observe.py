@@ -93,9 +93,9 @@ def _dns_images(
     driver: Driver, tools: Tools
 ) -> tuple[ImageSeen | None, ImageSeen | None]:
     """That of this panel; when it is not there, that of an earlier one."""
-    if found := driver.find_image(tools.meeting.dns_image):
+    if found := driver.find_image(tools.discovery_context.dns_image):
         return found, None
-    return None, driver.find_image(tools.meeting.old_dns_image)
+    return None, driver.find_image(tools.discovery_context.old_dns_image)
 
 
 def _ask(

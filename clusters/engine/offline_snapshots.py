@@ -80,7 +80,7 @@ def save_most_advanced(
 
 
 def _source(job: Job, member: MemberSpec) -> _Source | None:
-    spec, driver = job.spec, job.tools.drivers[member.host]
+    spec, driver = job.spec, job.backends.drivers[member.host]
     seen = driver.find_volume(spec.volume(member))
     if seen is None or not job.owns(seen):
         return None
@@ -91,7 +91,7 @@ def _source(job: Job, member: MemberSpec) -> _Source | None:
         volume=seen.name, labels=job.labels, version=spec.version, image=image
     )
     try:
-        position = None if seen.refusal else driver.wal_position(volume)
+        position = None if seen.read_error else driver.wal_position(volume)
     except BackendError as error:
         if error.code != DATA_DAMAGED:
             raise
@@ -100,7 +100,7 @@ def _source(job: Job, member: MemberSpec) -> _Source | None:
 
 
 def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
-    shelf, driver = job.tools.shelf, job.tools.drivers[source.member.host]
+    shelf, driver = job.backends.catalog, job.backends.drivers[source.member.host]
     # The snapshot folder deletes partial files that a killed worker leaves behind.
     # The key still has revision 0, so it is not that of the finished snapshot.
     scratch = shelf.folder.data(manifest.key).with_suffix(".db.part")
@@ -142,7 +142,7 @@ def _manifest(job: Job, cluster: Cluster, source: _Source, reason: Reason) -> Ma
 
 def _with_contents(manifest: Manifest, rescued: Rescued) -> Manifest:
     try:
-        contents = rescued.told or read_contents(rescued.database)
+        contents = rescued.contents or read_contents(rescued.database)
     except DamagedError as error:
         raise data_damaged(say("its database has an invalid page.")) from error
     return replace(

@@ -72,7 +72,7 @@ class DefinitionGuard:
             return
         inventory = Inventory(cluster, required)
         if self._is_suspect(inventory):
-            self._refuse(inventory)
+            self._raise_if_outdated(inventory)
         self._checked.update(inventory.hosts)
 
     def _is_suspect(self, inventory: Inventory) -> bool:
@@ -88,7 +88,7 @@ class DefinitionGuard:
             if seen.id in inventory.unrecorded
         )
 
-    def _refuse(self, inventory: Inventory) -> None:
+    def _raise_if_outdated(self, inventory: Inventory) -> None:
         outdated = compare(inventory)
         if outdated or inventory.unrecorded:
             raise OutdatedError(outdated.differences if outdated else ())

@@ -23,27 +23,27 @@ class Pace:
     """
 
     def __init__(self, must_go: Callable[[], bool]) -> None:
-        self._must_go = must_go
-        self._over = threading.Event()
+        self._should_stop = must_go
+        self._interrupted = threading.Event()
 
-    def kept(self) -> AbstractContextManager[None]:
-        return repeat_in_background(_LOOK_SECONDS, self._look)
+    def polling(self) -> AbstractContextManager[None]:
+        return repeat_in_background(_LOOK_SECONDS, self._poll)
 
     def check(self) -> None:
         """Raise Interrupted if it is time to go."""
-        if self._over.is_set():
+        if self._interrupted.is_set():
             raise Interrupted
 
-    def of(self, pieces: Iterable[bytes]) -> Iterator[bytes]:
+    def wrap(self, pieces: Iterable[bytes]) -> Iterator[bytes]:
         """The same pieces, for as long as there is time."""
         for piece in pieces:
             self.check()
             yield piece
 
-    def _look(self) -> bool:
+    def _poll(self) -> bool:
         try:
-            if self._must_go():
-                self._over.set()
+            if self._should_stop():
+                self._interrupted.set()
         except (OperationalError, InterfaceError):  # it may come back
             connection.close()
-        return not self._over.is_set()
+        return not self._interrupted.is_set()

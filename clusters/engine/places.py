@@ -125,7 +125,7 @@ class _Visit:
     """
 
     def __init__(self, place: Place, shelf: Shelf, must_go: Callable[[], bool]) -> None:
-        self._place = place
+        self._destination = place
         self._shelf = shelf
         self._must_go = must_go
         self._errors: list[BackendError] = []
@@ -133,18 +133,18 @@ class _Visit:
         self._failed_copies = 0
 
     def run(self) -> None:
-        place, pace = self._place, Pace(self._must_go)
+        place, pace = self._destination, Pace(self._must_go)
         wanted = list(asked_back(place).select_related("snapshot"))
-        with pace.kept():
+        with pace.polling():
             files = _open(place)
             _keep(place, on_panel_disk=files.shares_disk_with(self._shelf.folder.root))
             for copy in wanted:
-                with self._continuing():
-                    Copier(place, files, self._shelf, pace).bring_back(copy.snapshot)
+                with self._collect_errors():
+                    Copier(place, files, self._shelf, pace).download(copy.snapshot)
         # Whoever waits for a snapshot comes first, also during an upload.
         newly_wanted = asked_back(place).exclude(pk__in=[copy.pk for copy in wanted])
         pace = Pace(lambda: self._must_go() or newly_wanted.exists())
-        with pace.kept():
+        with pace.polling():
             self._update(files, Copier(place, files, self._shelf, pace))
         if self._errors:
             raise self._errors[0]
@@ -153,15 +153,15 @@ class _Visit:
     def _update(self, files: SnapshotPlace, copier: Copier) -> None:
         began = timezone.now()
         copier.index.refresh()
-        _keep(self._place, listed_at=began)
-        with self._continuing():
-            files.tidy()
-        if not self._place.failures and not self._errors:
-            _note_success(self._place)  # `add-place` does not wait for the copies
+        _keep(self._destination, listed_at=began)
+        with self._collect_errors():
+            files.clean_up()
+        if not self._destination.failures and not self._errors:
+            _note_success(self._destination)  # `add-place` does not wait for the copies
         while self._failed_copies < _MOST_FAILED_COPIES:
-            with self._continuing():
-                copier.take_away()
-            with self._continuing():
+            with self._collect_errors():
+                copier.delete_removed()
+            with self._collect_errors():
                 copier.index.write_pins()
             if not (rows := self._next_round()):
                 return
@@ -172,7 +172,7 @@ class _Visit:
         """Each cluster's newest missing snapshot, the smallest first."""
         newest: dict[str, Snapshot] = {}
         for row in (
-            missing(self._place).exclude(key__in=self._skipped).defer("manifest")
+            missing(self._destination).exclude(key__in=self._skipped).defer("manifest")
         ):
             newest.setdefault(row.cluster_uuid, row)
         return sorted(newest.values(), key=lambda row: row.size)
@@ -181,7 +181,7 @@ class _Visit:
         if self._failed_copies >= _MOST_FAILED_COPIES:
             return
         try:
-            has_arrived = copier.copy(row)
+            has_arrived = copier.upload(row)
         except BackendError as error:
             self._record(error)
             if error.code != "snapshot_damaged":  # not the fault of the place
@@ -190,12 +190,12 @@ class _Visit:
         if not has_arrived:
             self._skipped.add(row.key)
             return
-        _keep(self._place, rejects_checksums=self._place.rejects_checksums)
+        _keep(self._destination, rejects_checksums=self._destination.rejects_checksums)
         if not self._errors:
-            _note_success(self._place)
+            _note_success(self._destination)
 
     @contextmanager
-    def _continuing(self) -> Iterator[None]:
+    def _collect_errors(self) -> Iterator[None]:
         try:
             yield
         except BackendError as error:
@@ -203,11 +203,11 @@ class _Visit:
 
     def _record(self, error: BackendError) -> None:
         """Show the first error at once: the rest of the visit may take hours."""
-        if error.code == UNSUPPORTED and not self._place.rejects_checksums:
+        if error.code == UNSUPPORTED and not self._destination.rejects_checksums:
             raise error
         if not self._errors:
             self._errors.append(error)
-            _note(self._place, error)
+            _note(self._destination, error)
 
 
 def _open(place: Place) -> SnapshotPlace:
@@ -227,7 +227,7 @@ def _open(place: Place) -> SnapshotPlace:
         ) from error
     files = SnapshotPlace(place.address, secrets, checksums=not place.rejects_checksums)
     is_known = PlaceCopy.objects.filter(place=place).exists()
-    identity = files.begin(secrets.passphrase, is_known=is_known)
+    identity = files.initialize(secrets.passphrase, is_known=is_known)
     if identity != secrets.identity:  # from now on it opens the copies
         place.seal_secrets(replace(secrets, identity=identity, passphrase=""))
         sealed = place.sealed_secrets

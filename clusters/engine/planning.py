@@ -50,7 +50,7 @@ def _freeze(journal: Journal) -> None:
     generation = operation.cluster.generation
     asked = operation.cluster.to_spec()
     tools = wiring.tools_for(asked)
-    if operation.rules.way_back:
+    if operation.rules.rollback:
         with suppress(BackendError):  # the check of the host says it
             asked = settle_newcomers(journal, operation.cluster, asked, tools)
     spec = operation.rules.target(asked, operation.request)

@@ -52,6 +52,6 @@ def _has_created(operation: Operation | None, seen: ObjectSeen) -> bool:
         operation=operation, target=seen.member, fence__gt=0
     )
     # Taking one member back recreates it in rollback steps that are then deleted.
-    if operation.kind in kinds(lambda r: bool(r.way_back and r.way_back.one)):
+    if operation.kind in kinds(lambda r: bool(r.rollback and r.rollback.turn_target)):
         return steps.exists()
     return steps.filter(kind=StepKind.CREATE_MEMBER).exists()

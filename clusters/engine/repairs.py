@@ -24,12 +24,14 @@ class End:
     """How one member had ended, and its last lines."""
 
     member: str
-    how: Text
+    description: Text
     lines: tuple[str, ...]
 
     def as_line(self) -> Line:
         data = {"member": self.member, "evidence": list(self.lines)}
-        return Line(code="member_ended", level=Level.WARN, text=self.how, data=data)
+        return Line(
+            code="member_ended", level=Level.WARN, text=self.description, data=data
+        )
 
 
 def ends_of(
@@ -53,7 +55,11 @@ def told(ends: Collection[End]) -> Text:
     """All of them in one text."""
     whole = NOTHING
     for end in ends:
-        whole = say("{first} {then}", first=whole, then=end.how) if whole else end.how
+        whole = (
+            say("{first} {then}", first=whole, then=end.description)
+            if whole
+            else end.description
+        )
     return whole
 
 

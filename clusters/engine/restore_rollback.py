@@ -42,7 +42,7 @@ def commit_if_started(operation: Operation) -> None:
     """For a restore that ends without a rollback, after an internal error or repeated
     crashes: store the volumes that its members were started on. Otherwise a repair or
     a retry would return to the old ones."""
-    record = operation.steps.filter(kind=StepKind.KEEP_DATA, state__in=OPEN).first()
+    record = operation.steps.filter(kind=StepKind.COMMIT_DATA, state__in=OPEN).first()
     if record is None or not operation.has_started_restored_members:
         return
     record.result = commit_result(str(operation.pk), definition.spec_of(operation))

@@ -39,7 +39,7 @@ def advance(operation_id: uuid.UUID) -> bool:
     with Presence() as presence:
         me, lease = current_owner(), wiring.lease()
         crashed = not is_alive(operation.owner)
-        if not operation.claim(me, lease, presence.show, crashed=crashed):
+        if not operation.claim(me, lease, presence.acquire, crashed=crashed):
             return False
         journal = Journal(operation, lease)
         try:

@@ -41,7 +41,7 @@ LOOKS_FIRST = {
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
     StepKind.PREPARE_RESTORE,
-    StepKind.SAVE_EARLIER_DATA,
+    StepKind.SAVE_PREVIOUS_DATA,
     StepKind.SAVE_RUNNING_DATA,
     StepKind.COPY_FIRST,
 }
@@ -54,32 +54,32 @@ class StepRunner:
         self.definition = definition
         self.journal = journal
         self.spec = spec_of(journal.operation)
-        self.tools: Tools = wiring.tools_for(self.spec)
+        self.backends: Tools = wiring.tools_for(self.spec)
         self.records: list[StepRecord] = []
         self.running: dict[Future[Outcome], StepRecord] = {}
         self.not_before: dict[int, float] = {}
-        self.shown: dict[int, Mapping[str, int | str]] = {}
-        self.heard: dict[str, MemberReport] = {}
-        self.made: dict[int, dict[str, str]] = {}
+        self.stored_progress: dict[int, Mapping[str, int | str]] = {}
+        self.reports: dict[str, MemberReport] = {}
+        self.scratch: dict[int, dict[str, str]] = {}
         self.accepted = frozenset(journal.operation.request.get("accept") or ())
         self.stopping = threading.Event()
         self.until = time.monotonic() + LONGEST_SLICE
-        self._told_too_late = False
+        self._logged_too_late = False
         self._load()
         # The previous worker may have died between a failure and the rollback.
         failed = (r for r in self.records if r.state == StepState.FAILED)
         self.failure: Failed | None = next(map(failure_of, failed), None)
 
     def work(self) -> None:
-        self._join_again()
+        self._rejoin_networks()
         with ThreadPoolExecutor(max_workers=wiring.threads()) as pool:
             try:
-                while self._turn(pool):
+                while self._run_round(pool):
                     pass
             finally:
                 self.stopping.set()
 
-    def _join_again(self) -> None:
+    def _rejoin_networks(self) -> None:
         """Whoever joined the members' network may have been another container."""
         for record in self.records:
             is_done = record.state == StepState.SUCCEEDED
@@ -93,35 +93,35 @@ class StepRunner:
         self.records = list(wanted.order_by("seq"))
         self.not_before = {}
         for record in self.records:
-            self._heed_result(record)
+            self._apply_result(record)
 
-    def _heed_result(self, record: StepRecord) -> None:
+    def _apply_result(self, record: StepRecord) -> None:
         """Later steps work with what a service chose, and with members that joined."""
-        if record.kind == StepKind.PREPARE_TICKET:
+        if record.kind == StepKind.PREPARE_DISCOVERY:
             operation = self.journal.operation
             self.spec = with_result(operation, self.spec, record.result)
         elif record.state == StepState.SUCCEEDED:
             self.spec = settled(self.spec, record.to_step(), record.result)
 
-    def _turn(self, pool: ThreadPoolExecutor) -> bool:
+    def _run_round(self, pool: ThreadPoolExecutor) -> bool:
         """One round; False when this slice is over."""
-        self._heed_the_outside()
+        self._check_stop_conditions()
         if self.stopping.is_set() and not self.running:
-            return self._settle()
+            return self._transition()
         if not self.stopping.is_set() and not shutdown.is_asked():
             self._start(pool)
         if self.running:
             self._collect()
             return True
-        if not self._open():
-            return self._settle()
+        if not self._open_records():
+            return self._transition()
         return self._wait_or_park()
 
-    def _heed_the_outside(self) -> None:
+    def _check_stop_conditions(self) -> None:
         operation = self.journal.operation
-        asked = self.journal.asked()
+        asked = self.journal.get_user_requests()
         if any(asked) and not operation.ending:
-            self._heed_people(asked)
+            self._handle_user_requests(asked)
         deadline = operation.deadline
         if deadline and self.journal.now() > deadline and self.failure is None:
             why = say("The operation exceeded its time limit.")
@@ -129,24 +129,24 @@ class StepRunner:
         if self.failure is not None:
             self.stopping.set()
 
-    def _heed_people(self, asked: Asked) -> None:
+    def _handle_user_requests(self, asked: Asked) -> None:
         """Stop at the next step, or where every member is there."""
         operation = self.journal.operation
-        if asked.take_back or (asked.cancel and operation.can_cancel):
+        if asked.roll_back_member or (asked.cancel and operation.can_cancel):
             self.stopping.set()
             return
         course = course_of(operation)
-        if course.is_between:
+        if course.is_between_turns:
             self.stopping.set()
-        elif asked.cancel and course.next is None and not self._told_too_late:
-            self._told_too_late = True
+        elif asked.cancel and course.next is None and not self._logged_too_late:
+            self._logged_too_late = True
             self.journal.write([log_lines.too_late()])
 
-    def _settle(self) -> bool:
+    def _transition(self) -> bool:
         """Nothing runs, and steps have failed, are to be stopped, or are all done."""
-        is_complete = self.failure is None and not self._open()
+        is_complete = self.failure is None and not self._open_records()
         goes_on = endings.settle(
-            self.journal, self.failure, self.heard, is_complete=is_complete
+            self.journal, self.failure, self.reports, is_complete=is_complete
         )
         self.failure = None
         self.stopping.clear()
@@ -157,12 +157,12 @@ class StepRunner:
         self._load()
         return goes_on
 
-    def _open(self) -> list[StepRecord]:
+    def _open_records(self) -> list[StepRecord]:
         return [record for record in self.records if record.state in OPEN]
 
     def _start(self, pool: ThreadPoolExecutor) -> None:
         ready = self._ready()
-        fresh = [record for record in ready if not self._begun_here(record)]
+        fresh = [record for record in ready if not self._started_in_slice(record)]
         if fresh:
             failpoints.reach_all(fresh, "before_intent")
             touching = any(self._touches(record) for record in fresh)
@@ -187,13 +187,13 @@ class StepRunner:
         now = time.monotonic()
         return [
             record
-            for record in self._open()
+            for record in self._open_records()
             if record.seq not in busy
             and self.not_before.get(record.seq, 0.0) <= now
             and done.issuperset(record.needs)
         ]
 
-    def _begun_here(self, record: StepRecord) -> bool:
+    def _started_in_slice(self, record: StepRecord) -> bool:
         return record.seq in self.not_before
 
     def _attempt(self, record: StepRecord) -> Outcome:
@@ -206,17 +206,17 @@ class StepRunner:
         return Job(
             spec=self.spec,
             step=record.to_step(),
-            tools=self.tools,
+            backends=self.backends,
             operation=str(self.journal.operation.pk),
             fence=self.journal.operation.fence,
             guard=lambda: self._guard(record),
             stop=self.stopping.is_set,
-            progress=lambda numbers: self._note_progress(record, numbers),
+            progress=lambda numbers: self._set_progress(record, numbers),
             images=self._images(),
             attempts=record.attempts,
-            heard=self.heard,
+            reports=self.reports,
             accepted=self.accepted,
-            made=self.made.setdefault(record.seq, {}),
+            scratch=self.scratch.setdefault(record.seq, {}),
             formed=self.journal.operation.rules.has_data,
             waited=self._since_start(record).total_seconds(),
         )
@@ -237,7 +237,7 @@ class StepRunner:
             there = plan.get("way_back_images", there)
         return {**there, **pulled}
 
-    def _note_progress(
+    def _set_progress(
         self, record: StepRecord, numbers: Mapping[str, int | str]
     ) -> None:
         record.progress = dict(numbers)  # written by the next look at what runs
@@ -251,8 +251,8 @@ class StepRunner:
         try:
             for future in sorted(finished, key=lambda f: self.running[f].seq):
                 record = self.running.pop(future)
-                outcome = self._in_time(record, future.result())
-                if line := self._take(record, outcome):
+                outcome = self._enforce_timeout(record, future.result())
+                if line := self._apply_outcome(record, outcome):
                     told.append(record)
                     lines.append(line)
         finally:  # what others did is written down whatever became of one
@@ -264,22 +264,22 @@ class StepRunner:
             self.journal.record(told, lines)
         for record in told:
             failpoints.reach(record.kind, "after_record")
-            self._heed_result(record)
+            self._apply_result(record)
 
     def _write_progress(self) -> None:
         moving = [
             record
             for record in self.running.values()
-            if record.progress != self.shown.get(record.seq, {})
+            if record.progress != self.stored_progress.get(record.seq, {})
         ]
-        self.shown.update((record.seq, record.progress) for record in moving)
+        self.stored_progress.update((record.seq, record.progress) for record in moving)
         if moving:
             self.journal.write_progress(moving)
 
-    def _in_time(self, record: StepRecord, outcome: Outcome) -> Outcome:
+    def _enforce_timeout(self, record: StepRecord, outcome: Outcome) -> Outcome:
         if not isinstance(outcome, NotYet) or self.stopping.is_set():
             return outcome
-        limit = limit_of(record, self.tools.bootstrap_limit)
+        limit = limit_of(record, self.backends.bootstrap_limit)
         if self._since_start(record) < limit:
             return outcome
         return late(self._job(record), outcome, int(limit.total_seconds()))
@@ -288,10 +288,10 @@ class StepRunner:
         now = self.journal.now()
         return now - (record.started_at or now)
 
-    def _take(self, record: StepRecord, outcome: Outcome) -> Line | None:
+    def _apply_outcome(self, record: StepRecord, outcome: Outcome) -> Line | None:
         """Change the record as the outcome says; the line to write with it."""
         if isinstance(outcome, NotYet):
-            return self._note_wait(record, outcome)
+            return self._schedule_retry(record, outcome)
         record.finished_at = self.journal.now()
         if isinstance(outcome, Failed):
             record.state, record.message = StepState.FAILED, outcome.why.as_json()
@@ -302,7 +302,7 @@ class StepRunner:
         record.result = dict(outcome.result)
         return log_lines.done(record, outcome)
 
-    def _note_wait(self, record: StepRecord, outcome: NotYet) -> Line | None:
+    def _schedule_retry(self, record: StepRecord, outcome: NotYet) -> Line | None:
         """Poll a waiting step less often the longer it waits, and log only changes."""
         waited = self._since_start(record).total_seconds()
         slower = min(waited * _SLOWER, _SLOWEST_POLL)
@@ -316,15 +316,15 @@ class StepRunner:
 
     def _wait_or_park(self) -> bool:
         now = time.monotonic()
-        pauses = [self.not_before.get(r.seq, now) - now for r in self._open()]
+        pauses = [self.not_before.get(r.seq, now) - now for r in self._open_records()]
         pause = max(min(pauses), 0.0)
-        if pause > SHORT_WAIT or self._must_give_way(now):
+        if pause > SHORT_WAIT or self._should_yield(now):
             self.journal.park(pause)
             return False
         self.stopping.wait(pause)
         return True
 
-    def _must_give_way(self, now: float) -> bool:
+    def _should_yield(self, now: float) -> bool:
         return shutdown.is_asked() or now >= self.until or self._others_wait()
 
     def _others_wait(self) -> bool:

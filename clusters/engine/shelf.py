@@ -28,7 +28,7 @@ class Shelf:
 
     def __init__(self, folder: SnapshotFolder, most_bytes: int) -> None:
         self.folder = folder
-        self.most_bytes = most_bytes
+        self.max_bytes = most_bytes
 
     def is_usable(self, *, writing: bool = True) -> bool:
         """Whether this process has the panel's snapshot folder; logs why not."""
@@ -39,20 +39,22 @@ class Shelf:
             return False
         return True
 
-    def room_for(self, cluster_name: str, reason: Reason = Reason.SCHEDULED) -> int:
+    def available_bytes(
+        self, cluster_name: str, reason: Reason = Reason.SCHEDULED
+    ) -> int:
         """What the next one of a cluster may have of all that snapshots may have."""
-        return room_for(self.cluster_uuid(cluster_name), self.most_bytes, reason)
+        return room_for(self.cluster_uuid(cluster_name), self.max_bytes, reason)
 
     def cluster_uuid(self, name: str) -> str:
         return str(Cluster.objects.values_list("pk", flat=True).get(name=name))
 
-    def taken_by(self, operation: str, cluster_name: str) -> Manifest | None:
+    def find_by_operation(self, operation: str, cluster_name: str) -> Manifest | None:
         """What an operation has finished, whichever worker did it.
 
         Nobody else writes for this cluster while it runs.
         """
         require_folder(self.folder.root)
-        self._tidy(idle=self.cluster_uuid(cluster_name))
+        self._remove_partial_files(idle=self.cluster_uuid(cluster_name))
         self.index()
         row = Snapshot.objects.filter(manifest__operation=operation).first()
         return Manifest.from_json(row.manifest) if row else None
@@ -89,7 +91,7 @@ class Shelf:
         )
         return max((int(s) + 1 if s.isdecimal() else 1 for s in suffixes), default=0)
 
-    def ask_for(self, key: str) -> Text | None:
+    def request_download(self, key: str) -> Text | None:
         """Have one brought that is only at another place, and say how that goes; None
         when it is nowhere."""
         require_folder(self.folder.root)
@@ -106,12 +108,12 @@ class Shelf:
             )
         return say("The snapshot is being copied to the panel's disk.")
 
-    def note_proof(self, key: str, proof: Mapping[str, Any]) -> None:
+    def record_verification(self, key: str, proof: Mapping[str, Any]) -> None:
         """Keep what came of a trial beside the snapshot, and in the table."""
-        self._change(key, proof=proof)
+        self._update_manifest(key, proof=proof)
 
     @transaction.atomic
-    def _change(self, key: str, **changes: Any) -> None:
+    def _update_manifest(self, key: str, **changes: Any) -> None:
         """Update a manifest and its row; the row lock excludes other writers."""
         rows = Snapshot.objects.filter(key=key)
         row = rows.select_for_update().first()
@@ -123,20 +125,20 @@ class Shelf:
             new = Snapshot.of(key, replace(known, **changes))
             rows.update(manifest=new.manifest, proven_at=new.proven_at)
 
-    def look(self) -> None:
+    def maintain(self) -> None:
         """Index the folder, apply retention, and carry out deletions and pins."""
         if not self.is_usable(writing=False):
             return
-        self.folder.arriving.tidy()
-        self._tidy()
+        self.folder.uploads.clean_up()
+        self._remove_partial_files()
         self.index()
-        self._settle()  # frees a full disk before anything is written
+        self._apply_pending_changes()  # frees a full disk before anything is written
         self._read_protections()
         mark_stale_schedules(self.folder.root)
         clusters = kept_ones()
         self._record_key_drops(clusters)
-        let_go(clusters, self.most_bytes)
-        self._settle()
+        let_go(clusters, self.max_bytes)
+        self._apply_pending_changes()
 
     def _read_protections(self) -> None:
         """The manifest wins over a row, which may come from an older database."""
@@ -147,7 +149,7 @@ class Shelf:
                 rows.filter(key=key).update(pinned=True)
             if "pinned" in found or (found and not dropped_at):
                 with _logging_failure(key):
-                    self._change(key)
+                    self._update_manifest(key)
 
     def _record_key_drops(self, clusters: Kept) -> None:
         """The protection must outlast the later snapshot that revealed the drop."""
@@ -164,7 +166,7 @@ class Shelf:
         if row := rows.select_for_update().first():
             rows.update(manifest=row.manifest | {"keys_dropped_at": at})
             with _logging_failure(key):
-                self._change(key, keys_dropped_at=at)
+                self._update_manifest(key, keys_dropped_at=at)
 
     def index(self) -> None:
         """Let the table say what the folder has.
@@ -175,7 +177,7 @@ class Shelf:
         rows = Snapshot.objects.order_by()
         known = dict(rows.values_list("key", "is_here"))
         there = self.folder.keys()
-        self._miss({key for key, is_here in known.items() if is_here} - there)
+        self._mark_missing({key for key, is_here in known.items() if is_here} - there)
         away = {key for key, is_here in known.items() if not is_here}
         for key in away & there:  # unless it is on its way out
             rows.filter(key=key, is_settled=True).update(
@@ -187,22 +189,22 @@ class Shelf:
         new = [Snapshot.of(key, manifest) for key, manifest in found if manifest]
         Snapshot.objects.bulk_create(new, ignore_conflicts=True)
 
-    def _miss(self, gone: Collection[str]) -> None:
+    def _mark_missing(self, gone: Collection[str]) -> None:
         """Files that somebody took away may still be at another place."""
         for key in gone:
             Snapshot.objects.filter(key=key).update(is_here=False)
         nowhere = Snapshot.objects.filter(is_here=False, is_settled=True, copies=None)
         nowhere.delete()
 
-    def _settle(self) -> None:
+    def _apply_pending_changes(self) -> None:
         """Deletions come first: writing a pin needs free space."""
         pending = Snapshot.objects.filter(is_settled=False)
         for row in sorted(pending, key=lambda row: row.deleted_at is None):
             with _logging_failure(row.key):
-                self._settle_one(row)
-        self._miss(())
+                self._apply_pending_change(row)
+        self._mark_missing(())
 
-    def _settle_one(self, row: Snapshot) -> None:
+    def _apply_pending_change(self, row: Snapshot) -> None:
         unchanged = Snapshot.objects.filter(
             pk=row.pk,
             is_settled=False,
@@ -211,14 +213,14 @@ class Shelf:
         )
         is_evicted = not (row.is_here or row.pinned) and row.copies.exists()
         if row.deleted_at is None:
-            self._change(row.key, pinned=row.pinned)
+            self._update_manifest(row.key, pinned=row.pinned)
         if row.deleted_at is None and not is_evicted:
             unchanged.update(is_settled=True)
         elif row.key not in keys_in_use():  # an operation may have just begun
             self.folder.remove(row.key)
             unchanged.update(is_here=False, is_settled=True)
 
-    def _tidy(self, idle: str = "") -> None:
+    def _remove_partial_files(self, idle: str = "") -> None:
         """Clean up partial files that no operation or download is writing.
 
         Files are listed before their writers, so one that is begun meanwhile is safe.
@@ -233,7 +235,7 @@ class Shelf:
         for key in unfinished - set(coming):
             if key.partition("/")[0] not in busy:
                 with _logging_failure(key):
-                    self.folder.tidy(key)
+                    self.folder.clean_up(key)
 
 
 @contextmanager

@@ -26,10 +26,10 @@ def why_silent(
 
     The result is empty for any other member.
     """
-    if said.instead:
+    if said.port_holder:
         return _facts(
-            Code.STRANGER,
-            answered_by([member.client_port], [Squatter(said.instead)]),
+            Code.FOREIGN_PROCESS,
+            answered_by([member.client_port], [Squatter(said.port_holder)]),
             say("Stop it, or move it to another port. The member needs this port."),
         )
     is_running = seen is not None and seen.state == RunState.RUNNING

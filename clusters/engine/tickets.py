@@ -140,7 +140,7 @@ def close(operation: Operation, ended: str) -> None:
     """
     mine = DiscoveryToken.objects.filter(operation=operation, state=TokenState.IN_USE)
     prepared = StepRecord.objects.filter(
-        operation=operation, kind=StepKind.PREPARE_TICKET, started_at__isnull=False
+        operation=operation, kind=StepKind.PREPARE_DISCOVERY, started_at__isnull=False
     )
     if not prepared.exists():
         as_before = {"state": TokenState.FRESH, "cluster_name": "", "operation": None}

@@ -50,13 +50,13 @@ def _take_back(token: DiscoveryToken, store: Store, key: str) -> None:
     refused = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.REFUSED)
     if refused.exists():
         with suppress(BackendError):
-            wiring.registry_of(store).forget(key)
+            wiring.registry_of(store).delete_token(key)
 
 
 def _forget(token: DiscoveryToken, store: Store) -> None:
     is_v2 = store.protocol == StoreProtocol.V2
     key = path_of(token.address) if is_v2 else token.address
-    wiring.registry_of(store).forget(key)
+    wiring.registry_of(store).delete_token(key)
 
 
 def _outside(store: Store, reached_as: str) -> str:

@@ -279,7 +279,7 @@ def _status(
         has_data=volume_of(spec, member, seen) is not None,
         report=report,
     )
-    is_taken = report.instead and status == MemberStatus.UNSTARTED
+    is_taken = report.port_holder and status == MemberStatus.UNSTARTED
     return MemberStatus.UNREACHABLE if is_taken else status
 
 
@@ -340,7 +340,7 @@ def _now(
         error=report.error,
         advice=Text.from_json(facts.get("advice")),
         cause=facts.get("cause", ""),
-        is_taken=bool(report.instead),
+        is_port_taken=bool(report.port_holder),
         is_emptied=status == MemberStatus.STARTED and facts.get("cause") == GOING,
     )
 
@@ -354,10 +354,10 @@ def _judge(
 ) -> CheckResult:
     """Derive the cluster's status from those of its members."""
     cluster, spec = check.cluster, check.spec
-    before = Reached.of(check.start.previous)
+    before = Reached.from_facts(check.start.previous)
     known = known_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
-    reached = before.after(_revision(ours), timezone.now().isoformat())
+    reached = before.advance(_revision(ours), timezone.now().isoformat())
     odd = () if check.is_quick else odd_ones(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost
@@ -433,7 +433,7 @@ def _by_hand(found: ListDrift) -> dict[str, Any]:
     """Whom somebody has added or removed, as an operation needs it that aligns them."""
     strangers = [
         {"id": as_hex(m.id), "name": m.name, "url": next(iter(m.peer_urls), "")}
-        for m in found.strangers
+        for m in found.unknown
     ]
     return {"strangers": strangers, "missing": list(found.missing)}
 

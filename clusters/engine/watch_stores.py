@@ -20,7 +20,7 @@ from clusters.models.discovery_token import TokenState
 LONGEST_GATHERING = timedelta(days=1)
 # Tokens whose registrations are read again at each look at a store.
 _MOST_TOKENS = 50
-_UNFIT = frozenset({Code.STRANGER, Code.NO_SPACE, Code.CORRUPT})
+_UNFIT = frozenset({Code.FOREIGN_PROCESS, Code.NO_SPACE, Code.CORRUPT})
 
 
 def look_at(store_id: int) -> None:
@@ -90,7 +90,7 @@ def _look_at_tokens(store: Store) -> None:
         key = path_of(token.address) if is_v2 else token.address
         try:
             with network_call():
-                seen = registry.look(key)
+                seen = registry.inspect(key)
         except BackendError:
             return
         if seen is not None and seen.registrations:

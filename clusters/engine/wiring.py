@@ -107,12 +107,12 @@ def tools_for(spec: ClusterSpec) -> Tools:
         etcd=lambda spec: connection_for(spec, found, Credentials(login=login)),
         login=login,
         discovery=_discovery(spec, meeting.access, drivers),
-        meeting=meeting,
+        discovery_context=meeting,
         installation=Installation.mark(),
         facts=_facts(found.values()),
         repositories={name: repository_of(host) for name, host in found.items()},
         bootstrap_limit=timedelta(seconds=settings.PANEL_BOOTSTRAP_SECONDS),
-        shelf=shelf(),
+        catalog=shelf(),
     )
 
 
@@ -175,7 +175,7 @@ def _meeting(spec: ClusterSpec, drivers: Mapping[str, Driver]) -> Meeting:
         service=_pretended if pretended else _service,
         issuer=_pretended if pretended else _service,
         name_servers=_pretended_servers if pretended else _servers,
-        offer=offer,
+        candidate=offer,
         access=access,
         dns_image=str(settings.PANEL_DNS_IMAGE),
         old_dns_image=OLD_DNS_IMAGE,

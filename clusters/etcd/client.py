@@ -116,7 +116,7 @@ def _ask(client: Any, endpoint: str, ends: float, trust: Trust | None) -> Member
         corrupt=corrupt,
         members=listed,
         wants_login=is_shut_out or _has_logged_in(client),
-        is_let_in=not is_shut_out and _has_logged_in(client),
+        is_authenticated=not is_shut_out and _has_logged_in(client),
         is_login_refused=is_refused(words),
     )
 
@@ -220,4 +220,6 @@ def _address(endpoint: str) -> tuple[str, int] | None:
 
 
 def _silent(endpoint: str, why: str, instead: str = "") -> MemberReport:
-    return MemberReport(endpoint=endpoint, reachable=False, error=why, instead=instead)
+    return MemberReport(
+        endpoint=endpoint, reachable=False, error=why, port_holder=instead
+    )

@@ -96,12 +96,14 @@ class Entrance(
             if can_ask_again:
                 seconds = min(seconds / 2, _ANSWER_SECONDS)
             call = continuation(_with(details, kept, seconds), request)
-            if not self._is_over(call, is_read=can_ask_again):
-                return self._answered(call)
+            if not self._is_token_stale(call, is_read=can_ask_again):
+                return self._record_result(call)
         least, most = _LOGIN_SECONDS
-        token = self._log_in(min(max(seconds_left(ends) / 2, least), most))
+        token = self._fetch_token(min(max(seconds_left(ends) / 2, least), most))
         seconds = max(seconds_left(ends), least)
-        return self._answered(continuation(_with(details, token, seconds), request))
+        return self._record_result(
+            continuation(_with(details, token, seconds), request)
+        )
 
     def intercept_unary_stream(
         self, continuation: Any, details: Any, request: Any
@@ -112,7 +114,7 @@ class Entrance(
             details = _with(details, _tokens.get(self._key, ""), details.timeout)
         return continuation(details, request)
 
-    def _is_over(self, call: Any, *, is_read: bool) -> bool:
+    def _is_token_stale(self, call: Any, *, is_read: bool) -> bool:
         """Whether the member has forgotten the login; then one logs in anew."""
         is_late = call.code() is grpc.StatusCode.DEADLINE_EXCEEDED
         is_forgotten = any(words in _words(call) for words in OVER)
@@ -120,11 +122,11 @@ class Entrance(
             _tokens.pop(self._key, None)
         return is_forgotten or (is_late and is_read)
 
-    def _answered(self, call: Any) -> Any:
+    def _record_result(self, call: Any) -> Any:
         self.is_open = call.code() is grpc.StatusCode.OK
         return call
 
-    def _log_in(self, seconds: float) -> str:
+    def _fetch_token(self, seconds: float) -> str:
         token = _authenticate(self._channel, self._key[1], seconds)
         if len(_tokens) >= _MOST_TOKENS:
             _tokens.clear()

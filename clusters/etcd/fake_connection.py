@@ -42,7 +42,7 @@ class FakeConnection(Connection):
             self.try_login(member, login)
         except BackendError as error:
             return replace(report, is_login_refused=error.code == REFUSED)
-        return replace(report, is_let_in=True)
+        return replace(report, is_authenticated=True)
 
     def probe_proxy(self, member: str, timeout: float) -> bool | None:
         socket_path, address = self._target(member)
@@ -81,27 +81,27 @@ class PretendedMembership:
         self._endpoint = endpoint
 
     def listed(self) -> tuple[ListedMember, ...]:
-        return tuple(map(_listed, self._ask("member_list")))
+        return tuple(map(_listed, self._call("member_list")))
 
     def remove(self, member_id: int) -> None:
-        self._ask("member_remove", member_id)
+        self._call("member_remove", member_id)
 
     def add_learner(self, peer_url: str) -> None:
-        self._ask("member_add", peer_url)
+        self._call("member_add", peer_url)
 
     def promote(self, member_id: int) -> None:
-        self._ask("member_promote", member_id)
+        self._call("member_promote", member_id)
 
     def move_leader(self, member_id: int) -> None:
-        self._ask("move_leader", member_id)
+        self._call("move_leader", member_id)
 
     def alarmed(self) -> frozenset[int]:
-        return frozenset(self._ask("member_alarms"))
+        return frozenset(self._call("member_alarms"))
 
     def disarm(self, member_id: int) -> None:
-        self._ask("disarm", member_id)
+        self._call("disarm", member_id)
 
-    def _ask(self, verb: str, *args: Any) -> Any:
+    def _call(self, verb: str, *args: Any) -> Any:
         return ask(self._socket_path, verb, *args, self._endpoint)
 
 
@@ -114,33 +114,33 @@ class PretendedMaintenance:
 
     def compact(self, revision: int) -> None:
         try:
-            self._ask("member_compact", revision)
+            self._call("member_compact", revision)
         except BackendError as error:
             if error.code != "compacted":
                 raise
 
     def defragment(self) -> None:
-        self._ask("member_defragment")
+        self._call("member_defragment")
 
     def alarms(self) -> frozenset[Alarm]:
-        return frozenset(Alarm(NOSPACE, i) for i in self._ask("member_alarms"))
+        return frozenset(Alarm(NOSPACE, i) for i in self._call("member_alarms"))
 
     def disarm(self, alarm: Alarm) -> None:
-        self._ask("disarm", alarm.member_id)
+        self._call("disarm", alarm.member_id)
 
     def test_write(self) -> None:
-        self._ask("member_test_write")
+        self._call("member_test_write")
 
     def releases(self) -> Releases:
-        return Releases(**self._ask("member_releases"))
+        return Releases(**self._call("member_releases"))
 
     def downgrade(self, line: str) -> None:
-        self._ask("member_downgrade", line)
+        self._call("member_downgrade", line)
 
     def cancel_downgrade(self) -> None:
-        self._ask("member_downgrade", "")
+        self._call("member_downgrade", "")
 
-    def _ask(self, verb: str, *args: Any) -> Any:
+    def _call(self, verb: str, *args: Any) -> Any:
         return ask(self._socket_path, verb, *args, self._endpoint)
 
 

@@ -46,16 +46,16 @@ Unreachable = Callable[[Text], Unavailable]
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Answer:
-    """What came back, about `at`. A body that `is_cut` was longer than is read."""
+    """What came back, about `timestamp`. A body that `is_truncated` was longer than is read."""
 
     status: int
     headers: Mapping[str, str]
     body: bytes
-    is_cut: bool = False
-    at: float = 0.0
+    is_truncated: bool = False
+    timestamp: float = 0.0
 
     @property
-    def as_said(self) -> Text:
+    def summary(self) -> Text:
         """Its status and the beginning of its body; of a page only the status."""
         words = "" if self.is_html else " ".join(self.text.split())
         if not words:
@@ -84,7 +84,7 @@ class Answer:
             there = parsedate_to_datetime(self.headers["Date"]).timestamp()
         except (KeyError, ValueError, OverflowError):
             return None
-        return round(there + 0.5 - self.at, 1)
+        return round(there + 0.5 - self.timestamp, 1)
 
     def json(self) -> dict[str, Any]:
         """The object that the body is; empty when it is none."""
@@ -149,13 +149,13 @@ class Caller:
             self._session.mount(scheme, _Adapter())
 
     def get(self, url: str) -> Answer:
-        return self._ask("GET", url)
+        return self._request("GET", url)
 
     def put(self, url: str, form: Mapping[str, str]) -> Answer:
-        return self._ask("PUT", url, form)
+        return self._request("PUT", url, form)
 
     def delete(self, url: str) -> Answer:
-        return self._ask("DELETE", url)
+        return self._request("DELETE", url)
 
     def close(self) -> None:
         self._session.close()
@@ -166,7 +166,7 @@ class Caller:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _ask(
+    def _request(
         self, method: str, url: str, form: Mapping[str, str] | None = None
     ) -> Answer:
         asked = time.time()
@@ -184,8 +184,8 @@ class Caller:
                     status=response.status_code,
                     headers=response.headers,
                     body=body[:LONGEST_ANSWER],
-                    is_cut=len(body) > LONGEST_ANSWER,
-                    at=(asked + time.time()) / 2,
+                    is_truncated=len(body) > LONGEST_ANSWER,
+                    timestamp=(asked + time.time()) / 2,
                 )
         except _ERRORS as error:  # those of requests are OSErrors
             raise self._unreachable(self._reason(error)) from error
@@ -245,15 +245,15 @@ class _NotDialledError(OSError):
 
 
 class _TimedSocket(socket.socket):
-    """Reads until `ends`, however slowly the bytes drip.
+    """Reads until `deadline`, however slowly the bytes drip.
 
     A socket's own time-out begins again with every byte.
     """
 
-    ends = math.inf
+    deadline = math.inf
 
     def recv_into(self, *args: Any, **named: Any) -> int:
-        left = self.ends - time.monotonic()
+        left = self.deadline - time.monotonic()
         if left <= 0:
             raise TimeoutError
         if left < math.inf:
@@ -283,7 +283,7 @@ class _Timed(urllib3.connection.HTTPConnection):
 
     def getresponse(self) -> Any:
         if isinstance(self.sock, _TimedSocket) and self.timeout is not None:
-            self.sock.ends = time.monotonic() + self.timeout
+            self.sock.deadline = time.monotonic() + self.timeout
         return super().getresponse()
 
 

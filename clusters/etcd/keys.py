@@ -26,11 +26,11 @@ class RpcRefusal(Exception):  # noqa: N818 (what a server says, not a mistake of
 
     def __init__(self, code: str, words: str) -> None:
         self.code = code
-        self.words = words
+        self.message = words
         super().__init__(f"{code}: {words}")
 
     @property
-    def is_away(self) -> bool:
+    def is_unreachable(self) -> bool:
         return self.code in _AWAY
 
 
@@ -55,7 +55,7 @@ class KeyClient:
                 found = self._call(endpoint, ask)
             except RpcRefusal as error:
                 refusal = error
-                if not error.is_away:
+                if not error.is_unreachable:
                     raise
             else:
                 self._prefer(endpoint)
@@ -71,17 +71,17 @@ class KeyClient:
     def _call(self, endpoint: Address, ask: Ask[Found]) -> Found:
         """Once more after a new login, which a store forgets when it starts again."""
         try:
-            return self._ask(endpoint, ask)
+            return self._call_once(endpoint, ask)
         except RpcRefusal as refusal:
             # The next call dials anew, and does not wait for this one's back-off.
-            is_over = any(words in refusal.words for words in _LOGIN_IS_OVER)
-            if is_over or refusal.is_away:
+            is_over = any(words in refusal.message for words in _LOGIN_IS_OVER)
+            if is_over or refusal.is_unreachable:
                 self._drop(endpoint)
             if not is_over:
                 raise
-        return self._ask(endpoint, ask)
+        return self._call_once(endpoint, ask)
 
-    def _ask(self, endpoint: Address, ask: Ask[Found]) -> Found:
+    def _call_once(self, endpoint: Address, ask: Ask[Found]) -> Found:
         from clusters.etcd.compat import grpc
 
         try:
@@ -101,23 +101,23 @@ class KeyClient:
     def _open(self, endpoint: Address) -> Any:
         from clusters.etcd.compat import open_client
 
-        trust = self._trust(endpoint) if endpoint.scheme == "https" else None
+        trust = self._tls_config(endpoint) if endpoint.scheme == "https" else None
         client = open_client(endpoint.host, endpoint.port, self._timeout, trust)
         try:
-            self._log_in(client)
+            self._authenticate(client)
         except BaseException:
             client.close()
             raise
         return client
 
-    def _trust(self, endpoint: Address) -> Trust:
+    def _tls_config(self, endpoint: Address) -> Trust:
         access = self._access
         roots, name = access.ca or system_roots(), ""
         if access.skip_verify:
             roots, name = whoever_answers(endpoint.host, endpoint.port, self._timeout)
         return Trust(roots=roots, cert=access.cert, key=access.key, name=name)
 
-    def _log_in(self, client: Any) -> None:
+    def _authenticate(self, client: Any) -> None:
         """A store without users takes everyone, as etcd's own client does."""
         if not self._access.user:
             return

@@ -87,7 +87,7 @@ class EtcdMaintenance:
         from clusters.etcd.compat import etcdrpc
 
         request = etcdrpc.AlarmRequest(action=etcdrpc.AlarmRequest.GET)
-        answer = self._call_as_anyone("maintenancestub", "Alarm", request)
+        answer = self._call_with_anonymous_fallback("maintenancestub", "Alarm", request)
         return frozenset(
             Alarm(etcdrpc.AlarmType.Name(a.alarm), a.memberID) for a in answer.alarms
         )
@@ -100,14 +100,14 @@ class EtcdMaintenance:
             memberID=alarm.member_id,
             alarm=etcdrpc.AlarmType.Value(alarm.kind),
         )
-        self._call_as_anyone("maintenancestub", "Alarm", request)
+        self._call_with_anonymous_fallback("maintenancestub", "Alarm", request)
 
     def test_write(self) -> None:
         """Grant a lease: alarms and the quota refuse it like a put, and it expires."""
         from clusters.etcd.compat import etcdrpc
 
         request = etcdrpc.LeaseGrantRequest(TTL=1)
-        self._call_as_anyone("leasestub", "LeaseGrant", request)
+        self._call_with_anonymous_fallback("leasestub", "LeaseGrant", request)
 
     def releases(self) -> Releases:
         try:
@@ -137,7 +137,7 @@ class EtcdMaintenance:
         )
         self._call("maintenancestub", "Downgrade", request, _DOWNGRADE_SECONDS)
 
-    def _call_as_anyone(self, stub: str, name: str, request: Any) -> Any:
+    def _call_with_anonymous_fallback(self, stub: str, name: str, request: Any) -> Any:
         """Repeat the call without credentials if etcd rejects the stored ones.
 
         A restore brings back the passwords of its snapshot, and older releases need no

@@ -69,7 +69,7 @@ class EtcdSnapshots:
         self._endpoint = endpoint
         self._login = login
         self._trust = trust
-        self._silent_seconds = silent_seconds
+        self._stall_seconds = silent_seconds
 
     def hashed(self, revision: int) -> Hashed:
         try:
@@ -109,7 +109,7 @@ class EtcdSnapshots:
             if self._login is not None:  # a stream is refused too late to ask again
                 knock(client, _CALL_SECONDS)
             call = client.entered.unary_stream(SNAPSHOT)(b"")  # it asks for nothing
-            clock = _Clock(call, stop, self._silent_seconds)
+            clock = _Clock(call, stop, self._stall_seconds)
             with clock.running():
                 yield from clock.blobs()
 
@@ -123,11 +123,11 @@ class EtcdSnapshots:
         try:
             yield client
         except grpc.RpcError as error:
-            raise self._refusal(error) from error
+            raise self._translate_error(error) from error
         finally:
             client.close()
 
-    def _refusal(self, error: Any) -> BackendError:
+    def _translate_error(self, error: Any) -> BackendError:
         words = str(error.details() or error.code().name.lower())
         if shut := refusal(words, self._login):
             return shut
@@ -177,16 +177,16 @@ class _Clock:
     def __init__(self, call: Any, stop: Callable[[], bool], patience: float) -> None:
         self._call = call
         self._stop = stop
-        self._patience = patience
-        self._since: float | None = time.monotonic()
-        self._over = threading.Event()
+        self._timeout = patience
+        self._waiting_since: float | None = time.monotonic()
+        self._finished = threading.Event()
 
     def blobs(self) -> Iterator[bytes]:
         for message in self._call:
             if blob := blob_of(message):
-                self._since = None
+                self._waiting_since = None
                 yield blob
-                self._since = time.monotonic()
+                self._waiting_since = time.monotonic()
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -195,14 +195,14 @@ class _Clock:
         try:
             yield
         finally:
-            self._over.set()
+            self._finished.set()
             self._call.cancel()
             watcher.join()
 
     def _watch(self) -> None:
-        while not self._over.wait(_LOOK_SECONDS):
-            since = self._since
-            is_silent = since is not None and time.monotonic() - since > self._patience
+        while not self._finished.wait(_LOOK_SECONDS):
+            since = self._waiting_since
+            is_silent = since is not None and time.monotonic() - since > self._timeout
             if is_silent or self._stop():
                 self._call.cancel()
                 return

@@ -66,7 +66,7 @@ class PanelCommand(BaseCommand):
 
     examples: tuple[str, ...] = ()
     # As it was called: `manage.py list_clusters` or `etcdpanel list-clusters`.
-    called = "manage.py"
+    invoked_as = "manage.py"
 
     requires_system_checks = ()  # they take longer than the work
     suppressed_base_arguments = {  # noqa: RUF012 (as Django declares it)
@@ -79,7 +79,7 @@ class PanelCommand(BaseCommand):
         "--force-color",
     }
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         """The work of a command."""
         raise NotImplementedError
 
@@ -95,14 +95,14 @@ class PanelCommand(BaseCommand):
             parser.add_argument(
                 "--json", action="store_true", help=_("print JSON, for programs")
             )
-            self.called = parser.prog
+            self.invoked_as = parser.prog
             lines = [f"  {parser.prog} {words}".rstrip() for words in self.examples]
             parser.epilog = "\n".join([_("Examples:"), *lines]) if lines else None
         return parser
 
     def command_line(self, name: str, *words: str) -> str:
         """Another command of the same program, written as this one was."""
-        program, _space, own = self.called.rpartition(" ")
+        program, _space, own = self.invoked_as.rpartition(" ")
         is_django = program in {"", "manage.py"} or "_" in own
         written = name if is_django else name.replace("_", "-")
         return " ".join([program or "manage.py", written, *words])
@@ -114,12 +114,12 @@ class PanelCommand(BaseCommand):
     def handle(self, *_args: Any, **options: Any) -> None:
         given = Namespace(**options)
         try:
-            code = self.ask(given)
+            code = self.run(given)
         except PanelError as refusal:
-            code = self.refuse(given, refusal)
+            code = self.report_error(given, refusal)
         except (OperationalError, ProgrammingError) as error:
-            self.complain(_("Cannot use the panel's database: %s") % error)
-            self.complain(_("Start the panel once to set up its database."))
+            self.print_error(_("Cannot use the panel's database: %s") % error)
+            self.print_error(_("Start the panel once to set up its database."))
             code = Exit.FAILED
         except KeyboardInterrupt:
             code = Exit.INTERRUPTED
@@ -128,18 +128,18 @@ class PanelCommand(BaseCommand):
 
     # What is printed
 
-    def say(self, line: str = "") -> None:
+    def print_line(self, line: str = "") -> None:
         self.stdout.write(line)
 
-    def say_table(self, lines: Iterable[str]) -> None:
+    def print_table(self, lines: Iterable[str]) -> None:
         """Cut to the width of the terminal; whole where something else reads it."""
         if self.stdout.isatty():
             room = shutil.get_terminal_size().columns
             lines = [shorten(line, room) for line in lines]
         for line in lines:
-            self.say(line)
+            self.print_line(line)
 
-    def complain(self, line: str) -> None:
+    def print_error(self, line: str) -> None:
         self.stderr.write(line)
 
     def print_json(self, answer: Any, indent: int | None = 2) -> None:
@@ -147,12 +147,12 @@ class PanelCommand(BaseCommand):
             json.dumps(answer, cls=DjangoJSONEncoder, ensure_ascii=False, indent=indent)
         )
 
-    def refuse(self, given: Namespace, refusal: PanelError) -> Exit:
+    def report_error(self, given: Namespace, refusal: PanelError) -> Exit:
         if given.json:
             self.print_json(_as_json(refusal))
         else:
             for line in _lines(refusal):
-                self.complain(line)
+                self.print_error(line)
         return Exit.CONFLICT if isinstance(refusal, ConflictError) else Exit.BAD_INPUT
 
 

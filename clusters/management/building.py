@@ -18,14 +18,14 @@ from clusters.queries import OperationProgress, PlanPreview
 class BuildingCommand(StartingCommand):
     """Asks for a cluster; shows its plan, or its progress, or both."""
 
-    def succeeded(self, progress: OperationProgress) -> None:
+    def print_success(self, progress: OperationProgress) -> None:
         page = queries.cluster_page(progress.cluster)
-        self.say(f"{page.name}: {progress.explanation}")
+        self.print_line(f"{page.name}: {progress.explanation}")
         for line in member_table(page.members):
-            self.say(line)
-        self.say(page.etcdctl)
+            self.print_line(line)
+        self.print_line(page.etcdctl)
 
-    def result(self, progress: OperationProgress) -> dict[str, Any]:
+    def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
         if not progress.cluster_exists:
             return {}
         page = queries.cluster_page(progress.cluster)
@@ -39,7 +39,7 @@ class BuildingCommand(StartingCommand):
             self.print_json(plan_json(preview))
             return Exit.DONE
         for line in _lines(preview):
-            self.say(line)
+            self.print_line(line)
         return Exit.DONE
 
 

@@ -69,7 +69,7 @@ class ActionCommand(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         action = self.action
         call = ActionCall(
             action=action,
@@ -97,7 +97,7 @@ class ActionCommand(BuildingCommand):
             if action.kind == Kind.REPLACE
             else _("Do it anyway? [y/N] "),
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)
 
     def _typed(self, given: Namespace, plan: ActionPlan) -> str:
         """Prompt for the name that confirms the plan, if a user can answer."""
@@ -106,7 +106,7 @@ class ActionCommand(BuildingCommand):
         if not name or is_refused or given.json or not may_ask(self):
             return ""
         for line in change_lines(plan):
-            self.say(line)
+            self.print_line(line)
         self.stdout.write(_("Type %s to confirm: ") % name, ending="")
         self.stdout.flush()
         return sys.stdin.readline().strip()
@@ -175,7 +175,7 @@ def show_change(
         command.print_json(_as_json(found))
     else:
         for line in change_lines(found):
-            command.say(line)
+            command.print_line(line)
     is_refused = any(not problem.can_accept for problem in found.problems)
     return Exit.BAD_INPUT if is_refused else Exit.DONE
 

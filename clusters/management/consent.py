@@ -45,7 +45,7 @@ def with_consent(
             if given.json or not is_warned or not may_ask(command):
                 raise
             for problem in refusal.problems:
-                command.complain(f"{problem.field}: {translate(problem.text)}")
+                command.print_error(f"{problem.field}: {translate(problem.text)}")
             if not _agrees(command, question or _("Create it anyway? [y/N] ")):
                 sys.exit(Exit.BAD_INPUT)
             accepted += tuple(problem.code for problem in refusal.problems)
@@ -64,7 +64,7 @@ def typed(
     if given.json or not sys.stdin.isatty():
         return ""
     for line in preamble:
-        command.say(line)
+        command.print_line(line)
     command.stdout.write(question % name, ending="")
     command.stdout.flush()
     return sys.stdin.readline().strip()
@@ -72,7 +72,7 @@ def typed(
 
 def may_ask(command: PanelCommand) -> bool:
     """Whether a person is there to answer."""
-    return sys.stdin.isatty() and not command.called.startswith("manage.py")
+    return sys.stdin.isatty() and not command.invoked_as.startswith("manage.py")
 
 
 def _agrees(command: PanelCommand, question: str) -> bool:

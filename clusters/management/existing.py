@@ -18,7 +18,7 @@ from clusters.queries.finding import find_operation
 class OperationCommand(StartingCommand):
     """Finds it by what a person knows of it, and asks for one thing."""
 
-    act: "ClassVar[staticmethod[[Asker, UUID], Operation]]"
+    action: "ClassVar[staticmethod[[Asker, UUID], Operation]]"
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -27,7 +27,7 @@ class OperationCommand(StartingCommand):
         )
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
-        operation = type(self).act(asker, find_operation(given.operation))
-        return self.answer(given, operation)
+        operation = type(self).action(asker, find_operation(given.operation))
+        return self.report_operation(given, operation)

@@ -48,19 +48,19 @@ class Silence:
     """For how long nothing has moved; it is told once."""
 
     since: float = field(default_factory=time.monotonic)
-    seen: Any = None
-    told: bool = False
+    last_state: Any = None
+    reported: bool = False
 
     def notice(self, progress: OperationProgress) -> str:
         """What to say of it now, if anything."""
         moved = (progress.state, progress.last_event, progress.steps)
-        if moved != self.seen:
-            self.since, self.seen, self.told = time.monotonic(), moved, False
+        if moved != self.last_state:
+            self.since, self.last_state, self.reported = time.monotonic(), moved, False
         lasted = time.monotonic() - self.since
         untaken = progress.state == State.QUEUED and progress.started_at is None
-        if self.told or lasted < (UNTAKEN_SECONDS if untaken else SILENT_SECONDS):
+        if self.reported or lasted < (UNTAKEN_SECONDS if untaken else SILENT_SECONDS):
             return ""
-        self.told = True
+        self.reported = True
         if untaken:
             return _("No worker has started it yet. Is the panel running?")
         return _("No progress for %d s. Is the panel running?") % lasted

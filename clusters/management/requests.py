@@ -52,7 +52,7 @@ def add_argument(parser: ActionsContainer, row: RequestField) -> None:
     if row.kind == FieldKind.FLAG:
         parser.add_argument(row.option, action="store_true", help=words)
         return
-    given: dict[str, Any] = {"default": row.default, "metavar": row.sample}
+    given: dict[str, Any] = {"default": row.default, "metavar": row.metavar}
     if row.kind in _REPEATED:
         words = _("%s Repeatable.") % words
         given |= {"default": [], "action": "append"}

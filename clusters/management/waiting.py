@@ -25,9 +25,9 @@ class StartingCommand(PanelCommand):
     """Starts an operation; with `--wait` it ends when the operation does."""
 
     # The ends that are what was asked for.
-    wanted: Collection[str] = (State.SUCCEEDED.value,)
+    expected_states: Collection[str] = (State.SUCCEEDED.value,)
     # Whether it is to stand still, and not to end.
-    wants_pause = False
+    expects_pause = False
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -44,15 +44,15 @@ class StartingCommand(PanelCommand):
             help=_("maximum seconds to wait (default %(default)s)"),
         )
 
-    def succeeded(self, progress: OperationProgress) -> None:
+    def print_success(self, progress: OperationProgress) -> None:
         """What is printed for people at the end that was wanted."""
         raise NotImplementedError
 
-    def result(self, progress: OperationProgress) -> dict[str, Any]:  # noqa: ARG002
+    def extra_json(self, progress: OperationProgress) -> dict[str, Any]:  # noqa: ARG002
         """What programs learn besides the operation."""
         return {}
 
-    def started(self) -> str:
+    def started_message(self) -> str:
         """The sentence for what was started."""
         return _("Requested: %(kind)s of %(cluster)s.")
 
@@ -61,72 +61,72 @@ class StartingCommand(PanelCommand):
         words = _("%(kind)s of %(cluster)s: %(state)s.")
         return words % {**known, "state": word(progress.condition)}
 
-    def answer(self, given: Namespace, operation: Operation) -> Exit:
+    def report_operation(self, given: Namespace, operation: Operation) -> Exit:
         hosts = ", ".join(queries.hosts_of(operation))
         if hosts and not given.json and not getattr(given, "host", True):
-            self.say(_("Host: %s. To choose another one, use --host.") % hosts)
+            self.print_line(_("Host: %s. To choose another one, use --host.") % hosts)
         if not given.wait:
-            self._started(given, operation)
+            self._report_started(given, operation)
             return Exit.DONE
         try:
             screen = Unseen() if given.json else screen_for(self.stdout)
             progress = follow(operation.pk, screen, given.timeout)
         except KeyboardInterrupt:
-            self.complain("\n" + self._goes_on(operation))
+            self.print_error("\n" + self._continues_message(operation))
             raise
         if progress is None:
-            return self._time_is_up(given, operation)
-        return self._ended(given, progress)
+            return self._report_timeout(given, operation)
+        return self._report_result(given, progress)
 
-    def _started(self, given: Namespace, operation: Operation) -> None:
+    def _report_started(self, given: Namespace, operation: Operation) -> None:
         if given.json:
             self.print_json(_brief(operation))
         else:
             kind = operation.get_kind_display()
             known = {"kind": kind, "cluster": operation.cluster_name}
-            self.say(self.started() % known)
-            self.say(_("operation %s") % operation.pk)
+            self.print_line(self.started_message() % known)
+            self.print_line(_("operation %s") % operation.pk)
 
-    def _time_is_up(self, given: Namespace, operation: Operation) -> Exit:
+    def _report_timeout(self, given: Namespace, operation: Operation) -> Exit:
         operation.refresh_from_db()
         if given.json:
             self.print_json(_brief(operation) | {"timed_out": True})
         else:
             words = _("Not finished after %(seconds)g s; it is %(state)s.")
             known = {"seconds": given.timeout, "state": word(operation.state)}
-            self.complain(words % known)
-            self.complain(self._goes_on(operation))
+            self.print_error(words % known)
+            self.print_error(self._continues_message(operation))
         return Exit.TIMED_OUT
 
-    def _goes_on(self, operation: Operation) -> str:
+    def _continues_message(self, operation: Operation) -> str:
         return _("The operation continues. Check it with: %s") % (
             self.command_line("show_cluster", operation.cluster_name)
         )
 
-    def _ended(self, given: Namespace, progress: OperationProgress) -> Exit:
+    def _report_result(self, given: Namespace, progress: OperationProgress) -> Exit:
         if progress.paused_at is not None:
-            return self._paused(given, progress)
-        is_wanted = progress.state in self.wanted
+            return self._report_paused(given, progress)
+        is_wanted = progress.state in self.expected_states
         if given.json:
             whole = {"operation": progress.id, **asdict(progress)}
-            self.print_json(whole | self.result(progress))
+            self.print_json(whole | self.extra_json(progress))
         elif is_wanted:
-            self.succeeded(progress)
+            self.print_success(progress)
         else:
-            self._explain(progress, self.complain)
+            self._explain(progress, self.print_error)
         return Exit.DONE if is_wanted else Exit.FAILED
 
-    def _paused(self, given: Namespace, progress: OperationProgress) -> Exit:
+    def _report_paused(self, given: Namespace, progress: OperationProgress) -> Exit:
         """Nothing more happens until a person says how it goes on."""
         if given.json:
             self.print_json({"operation": progress.id, **asdict(progress)})
         else:
-            tell = self.say if self.wants_pause else self.complain
+            tell = self.print_line if self.expects_pause else self.print_error
             self._explain(progress, tell)
             tell(progress.how_far)
             line = self.command_line("resume_operation", progress.cluster)
             tell(_("Resume it with: %s") % line)
-        return Exit.DONE if self.wants_pause else Exit.TIMED_OUT
+        return Exit.DONE if self.expects_pause else Exit.TIMED_OUT
 
     def _explain(
         self, progress: OperationProgress, tell: Callable[[str], None]

@@ -17,8 +17,8 @@ class Clock:
     """Read from the database once, and carried on by a clock that does not jump."""
 
     def __init__(self, row: QuerySet) -> None:
-        self._said = database_now(row)
+        self._database_time = database_now(row)
         self._began = time.monotonic()
 
     def now(self) -> datetime:
-        return self._said + timedelta(seconds=time.monotonic() - self._began)
+        return self._database_time + timedelta(seconds=time.monotonic() - self._began)

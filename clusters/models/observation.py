@@ -87,7 +87,7 @@ class Observation(models.Model):
     def outdated(cls, cluster: Cluster) -> Outdated | None:
         """Set if the last check found the cluster's definition outdated."""
         row = cls.objects.filter(cluster=cluster).first()
-        return Outdated.of(row.facts, cluster.generation) if row else None
+        return Outdated.from_facts(row.facts, cluster.generation) if row else None
 
     @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:

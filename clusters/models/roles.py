@@ -12,8 +12,8 @@ from django.utils.translation import gettext_lazy as _
 class UserRole(StrEnum):
     """Each role may do what those before it may."""
 
-    LOOK = "look"
-    CHANGE = "change"
+    VIEWER = "look"
+    OPERATOR = "change"
     SUPERUSER = "superuser"
 
 
@@ -51,4 +51,4 @@ def only_looks(user: AbstractBaseUser | AnonymousUser) -> bool:
 def role_of(user: AbstractBaseUser | AnonymousUser) -> UserRole:
     if getattr(user, "is_superuser", False):
         return UserRole.SUPERUSER
-    return UserRole.LOOK if only_looks(user) else UserRole.CHANGE
+    return UserRole.VIEWER if only_looks(user) else UserRole.OPERATOR

@@ -68,7 +68,7 @@ class Snapshot(models.Model):
             in_use=in_use,
             size=self.size if self.is_here and not is_uncapped else 0,
             pinned=self.pinned,
-            proven=self.proven_at is not None,
+            verified=self.proven_at is not None,
         )
 
     @staticmethod
@@ -90,5 +90,5 @@ class Snapshot(models.Model):
             size=manifest.size,
             manifest=manifest.as_json(),
             pinned=manifest.pinned,
-            proven_at=parse_datetime(manifest.proven_at),
+            proven_at=parse_datetime(manifest.verified_at),
         )

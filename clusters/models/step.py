@@ -102,7 +102,7 @@ def is_applied(operation: Operation) -> bool:
 
 def course_of(operation: Operation) -> Course:
     """How far an operation is that changes one member after the other."""
-    if not operation.rules.halfway or operation.plan is None:
+    if not operation.rules.progress_message or operation.plan is None:
         return Course()
     steps = list(StepRecord.objects.filter(operation=operation, rollback=False))
     names = {member["name"] for member in operation.plan["spec"]["members"]}

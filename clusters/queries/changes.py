@@ -101,10 +101,10 @@ def member_change(name: str, wish: Wish) -> MemberChange:
     db_size = facts.get("db_size") or 0
     asked = Question(
         spec=spec,
-        wish=wish,
-        seen=seen,
-        offers=offers,
-        by_hand=facts.get("by_hand") or {"strangers": [], "missing": []},
+        change_request=wish,
+        observed=seen,
+        candidates=offers,
+        manual_changes=facts.get("by_hand") or {"strangers": [], "missing": []},
         db_size=db_size,
         has_authentication=any(
             note["code"] in {Code.AUTH_ON, Code.LOGGED_IN}
@@ -167,11 +167,11 @@ def _releases(asked: Question) -> dict[str, Any]:
 def _lacking(asked: Question, target: ClusterSpec) -> tuple[str, ...]:
     """The hosts that must get another release first, as far as it is known. Who has an
     image of somebody's own is not."""
-    if asked.wish.kind == Kind.CONFIGURE and target.image != asked.spec.image:
+    if asked.change_request.kind == Kind.CONFIGURE and target.image != asked.spec.image:
         return asked.spec.hosts
-    if asked.wish.kind not in _OF_RELEASES:
+    if asked.change_request.kind not in _OF_RELEASES:
         return ()
-    facts = {host: asked.offers[host].facts for host in asked.spec.hosts}
+    facts = {host: asked.candidates[host].facts for host in asked.spec.hosts}
     return tuple(
         h for h, seen in facts.items() if seen and target.version not in seen.versions
     )
@@ -198,36 +198,45 @@ def _seen(cluster: Cluster) -> Seen:
 
 def _who(asked: Question) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Who is new, and what the operation is told."""
-    if asked.wish.kind == Kind.ALIGN:
+    if asked.change_request.kind == Kind.ALIGN:
         return _by_hand(asked)
-    if asked.wish.kind == Kind.CONFIGURE:
-        settings = with_settings(asked.spec, asked.wish.container)
+    if asked.change_request.kind == Kind.CONFIGURE:
+        settings = with_settings(asked.spec, asked.change_request.container)
         return (), {
             **_NOBODY,
-            "members": everybody(asked.spec, asked.seen),
-            "options_then": changed(asked.spec.options, asked.wish.options),
+            "members": everybody(asked.spec, asked.observed),
+            "options_then": changed(asked.spec.options, asked.change_request.options),
             "container_then": {name: getattr(settings, name) for name in SETTINGS},
         }
-    if asked.wish.kind in _OF_RELEASES:
-        then = {"version_then": goal_of(asked), "image_then": asked.wish.image}
-        members = everybody(asked.spec, asked.seen)
+    if asked.change_request.kind in _OF_RELEASES:
+        then = {
+            "version_then": goal_of(asked),
+            "image_then": asked.change_request.image,
+        }
+        members = everybody(asked.spec, asked.observed)
         return (), {**_NOBODY, "members": members, **then, **_copied_first(asked)}
     new, named = _chosen(asked)
-    is_small = asked.wish.kind == Kind.RESIZE and asked.wish.size < _SAFE_SIZE
+    is_small = (
+        asked.change_request.kind == Kind.RESIZE
+        and asked.change_request.size < _SAFE_SIZE
+    )
     copied = _copied_first(asked) if is_small else {}
     return new, {**_NOBODY, "members": named, **copied}
 
 
 def _copied_first(asked: Question) -> Mapping[str, Any]:
     """A store holds nothing that is worth it."""
-    is_wanted = not (asked.wish.no_snapshot or asked.spec.serves)
+    is_wanted = not (asked.change_request.no_snapshot or asked.spec.serves)
     return {"copies_first": CopyFirst.MUST.value} if is_wanted else {}
 
 
 def _by_hand(asked: Question) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Somebody who was announced and never started may start here."""
-    strangers, missing = asked.by_hand["strangers"], asked.by_hand["missing"]
-    if not asked.wish.keeps:
+    strangers, missing = (
+        asked.manual_changes["strangers"],
+        asked.manual_changes["missing"],
+    )
+    if not asked.change_request.keeps:
         ids = [stranger["id"] for stranger in strangers]
         return (), {**_NOBODY, "strangers": ids, "again": missing}
     return adoptable(asked), {**_NOBODY, "members": missing}
@@ -236,15 +245,15 @@ def _by_hand(asked: Question) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]
 def _chosen(asked: Question) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
     """Who is new, and whom the operation is about. What an earlier change has left
     half-way is finished, or goes."""
-    spec, wish = asked.spec, asked.wish
+    spec, wish = asked.spec, asked.change_request
     if wish.member:
         return (), (wish.member,)
     if wish.kind not in _OF_THE_LIST:
-        return (), in_turns(spec, asked.seen)
+        return (), in_turns(spec, asked.observed)
     left = [member.name for member in spec.peers if not member.counts]
     more = 1 if wish.kind == Kind.ADD else wish.size - spec.size
     if more < 0:
-        return (), (*left, *who_leaves(spec, -more, asked.seen))
+        return (), (*left, *who_leaves(spec, -more, asked.observed))
     new = max(more - len(left), 0)
-    found = newcomers(spec, new, asked.offers, hosts=wish.hosts, name=wish.name)
+    found = newcomers(spec, new, asked.candidates, hosts=wish.hosts, name=wish.name)
     return found if new else (), tuple(left[more:])

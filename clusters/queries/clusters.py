@@ -121,7 +121,7 @@ def cluster_page(name: str) -> ClusterPage:
         accepted=tuple(cluster.accepted),
         cluster_id=cluster.etcd_id or known_id(spec.predicted_cluster_id()),
         found_id=_found_id(cluster),
-        went_back=Reached.of(facts_of(cluster)).went_back,
+        went_back=Reached.from_facts(facts_of(cluster)).went_back,
         quorum=quorum(cluster.size),
         failures_survived=_survives(cluster),
         endpoints=endpoints,
@@ -145,7 +145,7 @@ def _found_id(cluster: Cluster) -> str:
 
 def _endpoints(spec: ClusterSpec, members: tuple[MemberRow, ...]) -> tuple[str, ...]:
     """Those of the voters, without ports that others answer at."""
-    taken = {member.name for member in members if member.cause == Code.STRANGER}
+    taken = {member.name for member in members if member.cause == Code.FOREIGN_PROCESS}
     return tuple(spec.endpoint(m) for m in spec.voters if m.name not in taken)
 
 

@@ -51,39 +51,39 @@ class Guard:
     def __init__(self, text: str) -> None:
         self.text = text
         self.open: list[_Open] = []
-        self.known: dict[str, tuple[int, int]] = {}
+        self.anchors: dict[str, tuple[int, int]] = {}
         self.mark: Any = None
-        self.slips: list[Slip] = []
+        self.curly_quoted: list[Slip] = []
         self._has_unreadable = UNREADABLE in text
 
-    def look(self, event: yaml.Event) -> None:
+    def check_event(self, event: yaml.Event) -> None:
         """Called once for each event, in the order of the text."""
         self.mark = event.start_mark
-        self._tag(event)
+        self._check_tag(event)
         match event:
             case yaml.MappingStartEvent() | yaml.SequenceStartEvent():
-                self._key(None)
+                self._check_key(None)
                 is_mapping = isinstance(event, yaml.MappingStartEvent)
                 self.open.append(_Open(is_mapping=is_mapping, anchor=event.anchor))
                 if event.anchor:
-                    self.known.pop(event.anchor, None)
-                self._deep(len(self.open))
+                    self.anchors.pop(event.anchor, None)
+                self._check_depth(len(self.open))
             case yaml.CollectionEndEvent():
                 ended = self.open.pop()
                 self._add(ended.size, ended.depth + 1, ended.anchor)
             case yaml.ScalarEvent():
-                self._letters(event)
-                self._key(event.value)
+                self._check_characters(event)
+                self._check_key(event.value)
                 self._add(1, 0, event.anchor)
             case yaml.AliasEvent():
-                self._key(None)
-                if event.anchor not in self.known:
-                    self._stop(_nothing_yet(str(event.anchor)))
-                self._add(*self.known[event.anchor], None)
+                self._check_key(None)
+                if event.anchor not in self.anchors:
+                    self._fail(_nothing_yet(str(event.anchor)))
+                self._add(*self.anchors[event.anchor], None)
             case _:
                 return
 
-    def _letters(self, event: yaml.ScalarEvent) -> None:
+    def _check_characters(self, event: yaml.ScalarEvent) -> None:
         """What no program means, though YAML takes it for a part of the value."""
         start: Any = event.start_mark
         end: Any = event.end_mark
@@ -98,13 +98,13 @@ class Guard:
                 "YAML does not treat {mark} as a quotation mark. Use \" or '.",
                 mark=event.value[0],
             )
-            self.slips.append(Slip(event.value, at(self.mark, words)))
+            self.curly_quoted.append(Slip(event.value, at(self.mark, words)))
         if start.line != end.line:
             tab = _TAB.search(self.text, start.index, end.index)
             if tab is not None:
                 refuse_line(self.text.count("\n", 0, tab.start()) + 1, TABBED)
 
-    def _key(self, value: str | None) -> None:
+    def _check_key(self, value: str | None) -> None:
         """Keys are scalars, and none comes twice."""
         if not self.open:
             return
@@ -113,37 +113,37 @@ class Guard:
         if not parent.is_mapping or parent.count % 2 == 0:
             return
         if value is None:
-            self._stop(say("A key must be a string."))
+            self._fail(say("A key must be a string."))
         elif value in parent.keys:
-            self._stop(say("Duplicate key {key}.", key=quote(value, 80)))
+            self._fail(say("Duplicate key {key}.", key=quote(value, 80)))
         else:
             parent.keys.add(value)
 
     def _add(self, size: int, depth: int, anchor: str | None) -> None:
         if anchor:
-            self.known[anchor] = (size, depth)
-            if len(self.known) > _MOST_ANCHORS:
-                self._stop(say("More than {most} anchors.", most=_MOST_ANCHORS))
+            self.anchors[anchor] = (size, depth)
+            if len(self.anchors) > _MOST_ANCHORS:
+                self._fail(say("More than {most} anchors.", most=_MOST_ANCHORS))
         if self.open:
             self.open[-1].size += size
             self.open[-1].depth = max(self.open[-1].depth, depth)
-            self._deep(len(self.open) + depth)
+            self._check_depth(len(self.open) + depth)
         if size > MOST_VALUES or any(
             part.size > MOST_VALUES for part in self.open[-1:]
         ):
-            self._stop(say("More than {most} values.", most=MOST_VALUES))
+            self._fail(say("More than {most} values.", most=MOST_VALUES))
 
-    def _deep(self, depth: int) -> None:
+    def _check_depth(self, depth: int) -> None:
         if depth > DEEPEST:
-            self._stop(say("More than {most} levels.", most=DEEPEST))
+            self._fail(say("More than {most} levels.", most=DEEPEST))
 
-    def _tag(self, event: yaml.Event) -> None:
+    def _check_tag(self, event: yaml.Event) -> None:
         """Compose passes over tags that begin with one `!`; so does the loader."""
         tag = getattr(event, "tag", None)
         if tag and tag not in _KNOWN_TAGS and not tag.startswith("!"):
-            self._stop(say("The tag {tag} is not supported.", tag=quote(tag, 80)))
+            self._fail(say("The tag {tag} is not supported.", tag=quote(tag, 80)))
 
-    def _stop(self, why: Text) -> NoReturn:
+    def _fail(self, why: Text) -> NoReturn:
         refuse("compose_not_yaml", at(self.mark, why))
 
 

@@ -20,7 +20,7 @@ class Loader(yaml.SafeLoader):
 
     def get_event(self) -> Any:
         event = super().get_event()  # type: ignore[no-untyped-call]  # as PyYAML has it
-        self.guard.look(event)
+        self.guard.check_event(event)
         return event
 
     def scan_to_next_token(self) -> None:

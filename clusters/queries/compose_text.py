@@ -41,7 +41,7 @@ def read_text(text: str, repository: str = "") -> dict[str, Any]:
             "compose_invalid",
             say("This is not a Compose file: it is not a YAML mapping."),
         )
-    refuse_slips(document, loader.guard.slips, repository)
+    refuse_slips(document, loader.guard.curly_quoted, repository)
     return document
 
 

@@ -37,30 +37,30 @@ from clusters.queries.wishes import Question
 
 def adoptable(asked: Question) -> tuple[MemberSpec, ...]:
     """Members that somebody has announced by hand, and that can run here."""
-    strangers = asked.by_hand["strangers"]
+    strangers = asked.manual_changes["strangers"]
     urls = [stranger["url"] for stranger in strangers if not stranger["name"]]
-    found = (adopted(asked.spec, url, asked.offers) for url in urls)
+    found = (adopted(asked.spec, url, asked.candidates) for url in urls)
     return tuple(member for member in found if member is not None)
 
 
 def goal_of(asked: Question) -> str:
     """The release that was asked for, or the next one on the way."""
-    if written := asked.wish.version:
-        hosts = [asked.offers[host] for host in asked.spec.hosts]
+    if written := asked.change_request.version:
+        hosts = [asked.candidates[host] for host in asked.spec.hosts]
         written = resolve_version(
-            written, hosts, image=asked.wish.image, running=asked.spec.version
+            written, hosts, image=asked.change_request.image, running=asked.spec.version
         )
         return str(Version.parse(written) or written)
-    is_upgrade = asked.wish.kind == Kind.UPGRADE
+    is_upgrade = asked.change_request.kind == Kind.UPGRADE
     goal = goal_of_upgrade if is_upgrade else goal_of_downgrade
     return goal(asked.spec.version)
 
 
 def _adding(asked: Question) -> Iterator[Problem]:
-    spec, wish = asked.spec, asked.wish
+    spec, wish = asked.spec, asked.change_request
     yield from size_problems(spec, spec.size + 1, "members")
     yield from name_problems(spec, wish.name)
-    yield from joining_problems(spec, asked.seen, wish.hosts, asked.offers)
+    yield from joining_problems(spec, asked.observed, wish.hosts, asked.candidates)
     yield from even_problem(spec.size + 1)
 
 
@@ -72,39 +72,43 @@ def _removing(asked: Question) -> Iterator[Problem]:
 
 
 def _resizing(asked: Question) -> Iterator[Problem]:
-    spec, wish = asked.spec, asked.wish
+    spec, wish = asked.spec, asked.change_request
     yield from odd_size_problems(spec, wish.size)
     if wish.size > spec.size:
-        yield from joining_problems(spec, asked.seen, wish.hosts, asked.offers)
+        yield from joining_problems(spec, asked.observed, wish.hosts, asked.candidates)
 
 
 def _restarting(asked: Question) -> Iterator[Problem]:
     """One member, or all that run."""
-    if asked.wish.member:
-        yield from stopping_problems(asked.member, asked.seen)
+    if asked.change_request.member:
+        yield from stopping_problems(asked.member, asked.observed)
     else:
         yield from _in_turn(asked)
 
 
 def _in_turn(asked: Question) -> Iterator[Problem]:
     """There must be somebody to whom it can be done."""
-    if not in_turns(asked.spec, asked.seen):
+    if not in_turns(asked.spec, asked.observed):
         text = say("The cluster has no quorum. Start its members first.")
         yield Problem(field="members", code="no_quorum", text=text)
 
 
 def _configuring(asked: Question) -> Iterator[Problem]:
-    spec, wish = asked.spec, asked.wish
-    wrong = tuple(setting_problems(spec, wish.container, asked.offers, asked.db_size))
+    spec, wish = asked.spec, asked.change_request
+    wrong = tuple(
+        setting_problems(spec, wish.container, asked.candidates, asked.db_size)
+    )
     yield from wrong
     if all(problem.can_accept for problem in wrong):
         yield from change_problems(spec, wish.options, wish.container, asked.db_size)
-    yield from all_serve_problems(asked.spec, asked.seen)
+    yield from all_serve_problems(asked.spec, asked.observed)
 
 
 def _upgrading(asked: Question) -> Iterator[Problem]:
     goal = goal_of(asked)
-    yield from upgrade_problems(asked.spec, goal, asked.wish.image, asked.seen.releases)
+    yield from upgrade_problems(
+        asked.spec, goal, asked.change_request.image, asked.observed.releases
+    )
     if asked.has_authentication:
         yield from authentication_problems(asked.spec.version, goal)
     yield from _new_release(asked, goal)
@@ -113,32 +117,35 @@ def _upgrading(asked: Question) -> Iterator[Problem]:
 def _downgrading(asked: Question) -> Iterator[Problem]:
     goal = goal_of(asked)
     yield from downgrade_problems(
-        asked.spec, goal, asked.wish.image, asked.seen.releases
+        asked.spec, goal, asked.change_request.image, asked.observed.releases
     )
     yield from _new_release(asked, goal)
 
 
 def _new_release(asked: Question, goal: str) -> Iterator[Problem]:
     """Only when all members run do they agree on how they work together."""
-    down = [m.name for m in asked.spec.peers if m.name not in asked.seen.serving]
+    down = [m.name for m in asked.spec.peers if m.name not in asked.observed.serving]
     if down:
         text = say(
             "{names} must serve first: a version change needs all members.",
             names=", ".join(down),
         )
         yield Problem(field="members", code="other_member_down", text=text)
-    offers = [asked.offers[host] for host in asked.spec.hosts]
+    offers = [asked.candidates[host] for host in asked.spec.hosts]
     if not asked.spec.capabilities.images:
         yield from host_release_problems(offers, goal)
 
 
 def _aligning(asked: Question) -> Iterator[Problem]:
     """What runs elsewhere can stay in the list, but not come under the panel."""
-    strangers, missing = asked.by_hand["strangers"], asked.by_hand["missing"]
+    strangers, missing = (
+        asked.manual_changes["strangers"],
+        asked.manual_changes["missing"],
+    )
     if not strangers and not missing:
         text = say("etcd's member list matches the configuration.")
         yield Problem(field="members", code="nothing_to_align", text=text)
-    elif asked.wish.keeps and not missing and not adoptable(asked):
+    elif asked.change_request.keeps and not missing and not adoptable(asked):
         names = ", ".join(stranger["name"] or stranger["url"] for stranger in strangers)
         text = say(
             "The panel cannot start or stop {names}, so it cannot be added to the "
@@ -153,9 +160,9 @@ OBJECTIONS: Mapping[Kind, Callable[[Question], Iterator[Problem]]] = {
     Kind.REMOVE: _removing,
     Kind.RESIZE: _resizing,
     Kind.ALIGN: _aligning,
-    Kind.LEAD: lambda asked: leading_problems(asked.member, asked.seen),
-    Kind.STOP: lambda asked: stopping_problems(asked.member, asked.seen),
-    Kind.START: lambda asked: starting_problems(asked.member, asked.seen),
+    Kind.LEAD: lambda asked: leading_problems(asked.member, asked.observed),
+    Kind.STOP: lambda asked: stopping_problems(asked.member, asked.observed),
+    Kind.START: lambda asked: starting_problems(asked.member, asked.observed),
     Kind.RESTART: _restarting,
     Kind.CONFIGURE: _configuring,
     Kind.UPGRADE: _upgrading,

@@ -200,12 +200,19 @@ def _pause(operation: Operation, course: Course) -> dict[str, Any]:
     is_asked = bool(operation.pause_actor)
     has_border = operation.plan is None or course.next is not None
     rules, latest = operation.rules, course.latest
-    is_returnable = operation.paused_at and rules.way_back and rules.way_back.one
+    is_returnable = (
+        operation.paused_at and rules.rollback and rules.rollback.turn_target
+    )
     return {
         "is_pausing": goes_on and is_asked and operation.paused_at is None,
-        "can_pause": goes_on and not is_asked and bool(rules.halfway) and has_border,
+        "can_pause": goes_on
+        and not is_asked
+        and bool(rules.progress_message)
+        and has_border,
         "can_resume": goes_on and is_asked and not operation.takes_back,
-        "how_far": translate(rules.how_far(course)) if goes_on and course.turns else "",
+        "how_far": translate(rules.describe_progress(course))
+        if goes_on and course.turns
+        else "",
         "latest_member": latest.member if latest and is_returnable else "",
     }
 

@@ -17,7 +17,7 @@ class OutdatedView:
 
 
 def outdated_view(facts: Mapping[str, Any], generation: int) -> OutdatedView | None:
-    outdated = Outdated.of(facts, generation)
+    outdated = Outdated.from_facts(facts, generation)
     if outdated is None:
         return None
     return OutdatedView(

@@ -50,7 +50,7 @@ STATES = (
 )
 ILL = (ClusterState.NO_QUORUM, ClusterState.UNREACHABLE, ClusterState.DEGRADED)
 # Members answer, but etcd refuses every write, or data is in danger.
-_URGENT = (Code.CORRUPT, Code.DATA_REMOVED, Code.DATA_ANEW, Code.NO_SPACE)
+_URGENT = (Code.CORRUPT, Code.DATA_REMOVED, Code.DATA_RESET, Code.NO_SPACE)
 # Groups of `_count` that are not states.
 _ALL, _STORES = "all", "stores"
 SORTS = ("state", "name", "size", "version", "host", "database", "backup", "since")

@@ -16,14 +16,14 @@ from clusters.models import ApiToken
 from clusters.models.roles import UserRole, role_of
 
 ROLES: Mapping[str, tuple[Promise, Promise]] = {
-    UserRole.LOOK: (
+    UserRole.VIEWER: (
         _("Viewer"),
         _(
             "Can view everything except secrets, and run checks and previews. Cannot "
             "make changes."
         ),
     ),
-    UserRole.CHANGE: (
+    UserRole.OPERATOR: (
         _("Operator"),
         _("Can create, change and delete clusters and discovery stores."),
     ),

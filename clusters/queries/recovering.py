@@ -107,7 +107,7 @@ def recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
     kept = None if left.has_data else newest_snapshot(cluster)
     problems = tuple(recovery_problems(cluster, left, kept, asked))
     then = relocated(asked) if all(p.can_accept for p in problems) else spec
-    reached = Reached.of(facts_of(cluster))
+    reached = Reached.from_facts(facts_of(cluster))
     known = kept.revision if kept else max((m.revision for m in members), default=0)
     return RecoveryView(
         cluster=name,
@@ -118,7 +118,7 @@ def recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         lost=lost_words(reached, known),
         snapshot=snapshot_row(kept.pk) if kept else None,
         lone_host=_lone_host(spec, then),
-        places=asked.usable if asked.movers else (),
+        places=asked.usable if asked.moving_members else (),
         request=_request(asked, then, members, reached, kept),
     )
 
@@ -130,8 +130,10 @@ def _relocation(
     rows = Host.objects.all()
     return Relocation(
         spec=spec,
-        away=frozenset(row.host.name for row in voters if not _is_usable(row.host)),
-        offers=host_offers(),
+        unreachable=frozenset(
+            row.host.name for row in voters if not _is_usable(row.host)
+        ),
+        candidates=host_offers(),
         hosts=tuple(hosts),
         connected=frozenset(alike.values_list("host__name", flat=True)),
         machines={host.name: _machine(host) for host in rows},
@@ -184,7 +186,7 @@ def _request(
     kept: Snapshot | None,
 ) -> dict[str, Any]:
     """What the operation is told, and what its report will need."""
-    moving = {member.name for member in asked.movers}
+    moving = {member.name for member in asked.moving_members}
     places = {
         member.name: {name: getattr(member, name) for name in PLACE}
         for member in then.members

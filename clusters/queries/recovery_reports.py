@@ -64,7 +64,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
     done = Operation.objects.filter(
         cluster=cluster,
         kind=Kind.RECOVER,
-        steps__kind=StepKind.KEEP_DATA,
+        steps__kind=StepKind.COMMIT_DATA,
         steps__state=StepState.SUCCEEDED,
         finished_at__gt=since,
     )
@@ -72,7 +72,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
     found = last.request.get("found") if last else None
     if last is None or last.finished_at is None or found is None:
         return None  # of an earlier version of the panel, which noted less
-    step = last.steps.filter(kind=StepKind.RESCUE_DATA).first()
+    step = last.steps.filter(kind=StepKind.TAKE_OFFLINE_SNAPSHOT).first()
     data = step.result if step and "snapshot" not in last.request else found
     now = {member.name: member.host.name for member in cluster.members.all()}
     moved = last.request.get("places", {})

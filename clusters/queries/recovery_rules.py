@@ -74,13 +74,13 @@ def recovery_problems(
 
 
 def _nothing(name: str, asked: Relocation) -> Text:
-    if not asked.away:
+    if not asked.unreachable:
         return say("No member of {name} has any data left.", name=name)
     return say(
         "No data of {name} is available: cannot reach {hosts}, and there is no "
         "snapshot. The data can be recovered only if the host returns.",
         name=name,
-        hosts=", ".join(sorted(asked.away)),
+        hosts=", ".join(sorted(asked.unreachable)),
     )
 
 

@@ -73,7 +73,7 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
         )
         yield Problem(field="snapshot", code="member_joining", text=text)
     now, then = Version.parse(spec.version), Version.parse(data_version)
-    if now and then and then.line > now.line:
+    if now and then and then.major_minor > now.major_minor:
         text = say(
             "The snapshot is from etcd {then}. {name} runs {now}, which cannot read "
             "it. Upgrade {name} first, or restore the snapshot as a new cluster.",

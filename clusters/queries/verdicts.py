@@ -129,7 +129,7 @@ def _row_count(rows: QuerySet) -> Subquery:
 def verdict_of(cluster: Cluster, running: Operation | None) -> VerdictView:
     """What is being done, otherwise what was seen, unless that is long ago."""
     if running is not None and (state := running.rules.state):
-        what = translate(running.rules.told)
+        what = translate(running.rules.state_message)
         return VerdictView(state=state.value, what=what, why="", do="")
     seen = getattr(cluster, "observation", None)
     facts = seen.facts if seen else {}

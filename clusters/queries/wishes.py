@@ -45,13 +45,13 @@ class Question:
     """A wish with all that it is judged by."""
 
     spec: ClusterSpec
-    wish: Wish
-    seen: Seen
-    offers: Mapping[str, HostOffer]
-    by_hand: Mapping[str, Any]
+    change_request: Wish
+    observed: Seen
+    candidates: Mapping[str, HostOffer]
+    manual_changes: Mapping[str, Any]
     db_size: int
     has_authentication: bool = False
 
     @property
     def member(self) -> MemberSpec:
-        return self.spec.member(self.wish.member)
+        return self.spec.member(self.change_request.member)

@@ -51,11 +51,11 @@ class Arriving:
 
         Who takes it in gives its folder another name. What has none in the end goes.
         """
-        self.tidy()
+        self.clean_up()
         home = self.folder / f"{secrets.token_hex(8)}{_PART}"
         with refusals_told(self.folder):
             self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with self._alone():
+            with self._lock_staging():
                 mine = _locked(home.with_suffix(_LOCK), "xb")
             home.mkdir(mode=0o700)
             arrival = Arrival(home / _NAME, room)
@@ -66,16 +66,16 @@ class Arriving:
             _remove(home)
             mine.close()
 
-    def tidy(self) -> None:
+    def clean_up(self) -> None:
         """Remove what a killed process has left."""
         if not self.folder.is_dir():
             return
-        with self._alone():
+        with self._lock_staging():
             for lock in self.folder.glob(f"*{_LOCK}"):
                 with suppress(OSError), _locked(lock, "r+b", fcntl.LOCK_NB):
                     _remove(lock.with_suffix(_PART))
 
-    def _alone(self) -> BinaryIO:
+    def _lock_staging(self) -> BinaryIO:
         """Meanwhile no other process makes a lock, or takes one for left."""
         return _locked(self.folder / "alone", "ab")
 
@@ -103,14 +103,14 @@ class Arrival:
         self.path = path
         self.is_member_database = False
         self.sha256 = ""
-        self._room = room
+        self._max_bytes = room
         self._start()
 
     def _start(self) -> None:
         self.size = 0
         self._file = self.path.open("x+b")
-        self._first = b""
-        self._looked = 0
+        self._head = b""
+        self._checked_size = 0
         self._checksum = Checksum()
 
     def close(self) -> None:
@@ -118,45 +118,45 @@ class Arrival:
 
     def expect(self, size: int) -> None:
         """Refuse what is known to be too large before any of it has come."""
-        if size > self._room:
-            raise _too_large(self._room)
+        if size > self._max_bytes:
+            raise _too_large(self._max_bytes)
         with refusals_told(self.path.parent):
             free = shutil.disk_usage(self.path.parent).free
         if size + DISK_NEEDED > free:
             raise _disk_full(free)
 
     def write(self, piece: bytes) -> None:
-        if len(self._first) < BEGINNING:
-            self._first += piece[:BEGINNING]
-            if len(self._first) >= BEGINNING:
-                self._judge_beginning()
+        if len(self._head) < BEGINNING:
+            self._head += piece[:BEGINNING]
+            if len(self._head) >= BEGINNING:
+                self._validate_header()
         with refusals_told(self.path):
             self._file.write(piece)
         self._checksum.update(piece)
         self.size += len(piece)
-        if self.size - self._looked >= _LOOK_BYTES:
-            self._looked = self.size
-            self._look()
+        if self.size - self._checked_size >= _LOOK_BYTES:
+            self._checked_size = self.size
+            self._check_space()
 
     def finish(self, accept: Collection[str] = ()) -> None:
         """Unpack and verify the complete file, and make it durable.
 
         After the warning `member_database`, call it again with that code in `accept`.
         """
-        if len(self._first) < BEGINNING:
-            self._judge_beginning()
+        if len(self._head) < BEGINNING:
+            self._validate_header()
         with refusals_told(self.path):
-            if packing_of(self._first):
+            if packing_of(self._head):
                 self._unpack()
             self._file.flush()
-            self.sha256 = self._checksum.of_all
-            if not self._checksum.is_right:
+            self.sha256 = self._checksum.file_sha256
+            if not self._checksum.is_valid:
                 wrong = wrong_end(self.path)
                 if wrong.code != MEMBER_DATABASE or MEMBER_DATABASE not in accept:
                     raise wrong
                 self._convert_member_database()
             os.fsync(self._file.fileno())
-        self._look()
+        self._check_space()
 
     def _unpack(self) -> None:
         """Replace the archive by the database in it."""
@@ -182,18 +182,18 @@ class Arrival:
         self.size, self.sha256 = self._file.tell(), checksum.hexdigest()
         self.is_member_database = True
 
-    def _judge_beginning(self) -> None:
-        if wrong := wrong_beginning(self._first):
+    def _validate_header(self) -> None:
+        if wrong := wrong_beginning(self._head):
             raise wrong
 
-    def _look(self) -> None:
+    def _check_space(self) -> None:
         """With all others that come at the same time."""
         there = 0
         for path in self.path.parent.parent.glob(f"*{_PART}/{_NAME}"):
             with suppress(FileNotFoundError):
                 there += path.stat().st_size
-        if there > self._room:
-            raise _too_large(self._room)
+        if there > self._max_bytes:
+            raise _too_large(self._max_bytes)
         self.expect(0)
 
 

@@ -21,12 +21,12 @@ class Checksum:
         self._last = piece[-TRAILER_BYTES:]
 
     @property
-    def is_right(self) -> bool:
+    def is_valid(self) -> bool:
         """The last bytes are the checksum of all before."""
         return self._body.digest() == self._last
 
     @property
-    def of_all(self) -> str:
+    def file_sha256(self) -> str:
         """That of the whole file."""
         whole = self._body.copy()
         whole.update(self._last)

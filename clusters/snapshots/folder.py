@@ -31,7 +31,7 @@ class SnapshotFolder:
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        self.arriving = Arriving(root)
+        self.uploads = Arriving(root)
 
     @property
     def root(self) -> Path:
@@ -88,7 +88,7 @@ class SnapshotFolder:
             sync_folder(data.parent)
         return taken
 
-    def take_in(self, taken: Manifest, checked: Path) -> None:
+    def store_upload(self, taken: Manifest, checked: Path) -> None:
         """Keep the only snapshot of a new cluster: a file that was checked, alone in a
         folder on the same disk, which gets its name once all is in it."""
         home, folder = checked.parent, self.data(taken.key).parent
@@ -124,12 +124,12 @@ class SnapshotFolder:
             with suppress(OSError):  # others are in it
                 self.data(key).parent.rmdir()
 
-    def begin_anew(self, key: str) -> None:
+    def discard_partial(self, key: str) -> None:
         """Drop what a killed worker has begun of one."""
         for whole in (self.data(key), self._path(key, _CARD)):
             _part(whole).unlink(missing_ok=True)
 
-    def tidy(self, key: str) -> None:
+    def clean_up(self, key: str) -> None:
         """Finish or drop what a killed worker left of a snapshot that nobody writes.
 
         The data file is renamed only after the manifest is complete.
@@ -194,10 +194,10 @@ def _write(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
                 begun = size
         file.flush()
         os.fsync(file.fileno())
-    if not checksum.is_right:
+    if not checksum.is_valid:
         text = say("The received snapshot is corrupt: its checksum does not match.")
         raise Unavailable(text, code="snapshot_damaged")
-    return size, checksum.of_all
+    return size, checksum.file_sha256
 
 
 def _write_card(path: Path, manifest: Manifest) -> None:

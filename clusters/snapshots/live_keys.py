@@ -19,12 +19,12 @@ class LiveKeys:
     def __init__(self, most: int, part: int = 0, parts: int = 1) -> None:
         slots = 1 << max(2 * most // parts, 256).bit_length()
         self._mask = min(slots, MOST_SLOTS) - 1
-        self._room = mmap.mmap(-1, 8 * (self._mask + 1))
-        self._slots = memoryview(self._room).cast("Q")
+        self._memory = mmap.mmap(-1, 8 * (self._mask + 1))
+        self._slots = memoryview(self._memory).cast("Q")
         self._part, self._parts = part, parts
         self.count = 0
 
-    def note(self, key: bytes, *, lives: bool) -> None:
+    def record(self, key: bytes, *, lives: bool) -> None:
         known = _short(key)
         if self._parts > 1 and known % self._parts != self._part:
             return
@@ -38,7 +38,7 @@ class LiveKeys:
 
     def close(self) -> None:
         self._slots.release()
-        self._room.close()
+        self._memory.close()
 
 
 def parts_for(most: int) -> int:

@@ -115,7 +115,7 @@ class Database:
             found |= {key: value for kind, key, value, _ in entries if kind}
         return found
 
-    def small(self, bucket: int) -> dict[bytes, bytes]:
+    def read_small_bucket(self, bucket: int) -> dict[bytes, bytes]:
         """All of a bucket that has but a few short entries."""
         found: dict[bytes, bytes] = {}
         for leaf in self.leaves(bucket):
@@ -147,7 +147,7 @@ class Database:
             if start is None:
                 levels.pop()
                 continue
-            kind, count, end = self._head(start)
+            kind, count, end = self._read_header(start)
             left -= end - start
             if left < 0 or len(levels) > _DEEPEST:
                 raise DamagedError
@@ -161,7 +161,7 @@ class Database:
             else:
                 raise DamagedError
 
-    def _head(self, start: int) -> tuple[int, int, int]:
+    def _read_header(self, start: int) -> tuple[int, int, int]:
         """The kind of a page, how many entries it has, and where it ends."""
         if start + _HEAD.size > self._end:
             raise DamagedError

@@ -64,7 +64,7 @@ class SnapshotPlace:
     def __init__(
         self, where: PlaceAddress, secrets: Secrets, *, checksums: bool = True
     ) -> None:
-        self._where = where
+        self._location = where
         self._identity = secrets.identity
         self._store: S3Store | LocalStore
         self._uploads: S3Store | LocalStore
@@ -77,12 +77,12 @@ class SnapshotPlace:
 
     def shares_disk_with(self, path: Path) -> bool:
         """Whether it is a folder on the file system that has, or will have, `path`."""
-        if self._where.is_bucket:
+        if self._location.is_bucket:
             return False
         existing = next(one for one in (path, *path.parents) if one.exists())
-        return existing.stat().st_dev == Path(self._where.address).stat().st_dev
+        return existing.stat().st_dev == Path(self._location.address).stat().st_dev
 
-    def begin(self, passphrase: str, *, is_known: bool) -> str:
+    def initialize(self, passphrase: str, *, is_known: bool) -> str:
         """Find what is there, or make it a place; answers its key, if it has one.
 
         One that `is_known` must be there already: an empty folder may be one whose disk
@@ -101,7 +101,7 @@ class SnapshotPlace:
                 ),
             )
         if mark is None:
-            self._listed()  # a wrong address fails here, before anything is written
+            self._list_files()  # a wrong address fails here, before anything is written
             if passphrase:
                 self._create(_KEY, lock_identity(new_identity(), passphrase))
             mark = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
@@ -109,7 +109,7 @@ class SnapshotPlace:
             mark = self._read_small(_MARK) or mark  # somebody else may have been first
         is_sealed = _is_sealed(mark)
         if is_sealed and not self._identity:
-            self._identity = self._unlocked(passphrase)
+            self._identity = self._unlock_identity(passphrase)
         if (passphrase or self._identity) and not is_sealed:
             raise BackendError(
                 say("The copies at this destination are not encrypted."),
@@ -127,8 +127,8 @@ class SnapshotPlace:
 
     def manifest_times(self) -> dict[str, datetime]:
         """The same, each with the time when its manifest was last written."""
-        names = self._listed()
-        data, card = self._ending(_DATA), self._ending(_CARD)
+        names = self._list_files()
+        data, card = self._suffix(_DATA), self._suffix(_CARD)
         keys = (name.removesuffix(card) for name in names if name.endswith(card))
         return {
             k: names[f"{k}{card}"]
@@ -136,17 +136,17 @@ class SnapshotPlace:
             if KEY.fullmatch(k) and f"{k}{data}" in names
         }
 
-    def tidy(self) -> None:
+    def clean_up(self) -> None:
         """Remove what a killed panel has left without a manifest a day ago."""
         old = datetime.now(UTC) - _ABANDONED
-        found = self._listed()
-        data, card = self._ending(_DATA), self._ending(_CARD)
+        found = self._list_files()
+        data, card = self._suffix(_DATA), self._suffix(_CARD)
         for name, modified in found.items():
             file = _OWN_FILE.fullmatch(name)
             if file is None or modified >= old:
                 continue
-            if file["unfinished"] and not self._where.is_bucket:
-                path = Path(self._where.address, name)
+            if file["unfinished"] and not self._location.is_bucket:
+                path = Path(self._location.address, name)
                 with refusals_told(path):
                     path.unlink(missing_ok=True)
             elif file["ending"] == data and f"{file['key']}{card}" not in found:
@@ -154,12 +154,12 @@ class SnapshotPlace:
 
     def manifest(self, key: str) -> Manifest | None:
         """What is known of one; None when that is not readable."""
-        found = self.stored(key)
+        found = self.read_stored_manifest(key)
         return found.manifest if found else None
 
-    def stored(self, key: str) -> StoredManifest | None:
+    def read_stored_manifest(self, key: str) -> StoredManifest | None:
         """The same with the panel that wrote it."""
-        content = self._read_card(key)
+        content = self._read_manifest(key)
         with suppress(ValueError):
             return StoredManifest(
                 Manifest.from_json(content), str(content.get("copied_by", ""))
@@ -168,29 +168,29 @@ class SnapshotPlace:
 
     def save(self, taken: Manifest, pieces: Iterable[bytes], panel: str = "") -> None:
         """Copy one there. If `pieces` fails, nothing of it is left."""
-        name = f"{taken.key}{self._ending(_DATA)}"
+        name = f"{taken.key}{self._suffix(_DATA)}"
         with refusal():
             obstore.put(
                 self._uploads,
                 name,
-                iter(self._sealed(pieces)),
+                iter(self._encrypt_if_enabled(pieces)),
                 use_multipart=True,
                 chunk_size=max(_LEAST_PART_BYTES, taken.size // _MOST_PARTS),
                 max_concurrency=2,
             )
         self._sync(name)
-        self._write_card(taken.key, {**taken.as_json(), "copied_by": panel})
+        self._write_manifest(taken.key, {**taken.as_json(), "copied_by": panel})
 
     def pin(self, key: str, *, pinned: bool) -> None:
         """Record a pin in the manifest, where other panels see it."""
-        if content := self._read_card(key):
-            self._write_card(key, {**content, "pinned": pinned})
+        if content := self._read_manifest(key):
+            self._write_manifest(key, {**content, "pinned": pinned})
 
-    def pieces(self, key: str) -> Generator[bytes]:
+    def read_chunks(self, key: str) -> Generator[bytes]:
         """The data of one, as it was before it was copied."""
         with refusal():
             try:
-                found = obstore.get(self._store, f"{key}{self._ending(_DATA)}")
+                found = obstore.get(self._store, f"{key}{self._suffix(_DATA)}")
             except (refusals.NotFoundError, FileNotFoundError) as error:
                 text = say("The copy {name} no longer exists.", name=key)
                 raise BackendError(text, code="copy_missing") from error
@@ -201,19 +201,19 @@ class SnapshotPlace:
         """Done already is done. Without its manifest it counts no more."""
         for ending in (_CARD, _DATA):
             with refusal(), suppress(refusals.NotFoundError, FileNotFoundError):
-                obstore.delete(self._store, f"{key}{self._ending(ending)}")
+                obstore.delete(self._store, f"{key}{self._suffix(ending)}")
 
-    def _listed(self) -> dict[str, datetime]:
+    def _list_files(self) -> dict[str, datetime]:
         """File names with their modification times."""
-        if not self._where.is_bucket:
-            return folder_files(Path(self._where.address))
+        if not self._location.is_bucket:
+            return folder_files(Path(self._location.address))
         with refusal():
             pages = obstore.list(self._store)
             return {one["path"]: one["last_modified"] for page in pages for one in page}
 
-    def _read_card(self, key: str) -> dict[str, Any]:
+    def _read_manifest(self, key: str) -> dict[str, Any]:
         """The JSON of a manifest; empty if it is missing or damaged."""
-        found = self._read_small(f"{key}{self._ending(_CARD)}")
+        found = self._read_small(f"{key}{self._suffix(_CARD)}")
         if found is None:
             return {}
         with suppress(ValueError, BackendError):
@@ -224,17 +224,17 @@ class SnapshotPlace:
             return content if isinstance(content, dict) else {}
         return {}
 
-    def _write_card(self, key: str, content: dict[str, Any]) -> None:
-        card = self._sealed([json.dumps(content, indent=2).encode()])
-        self._write_small(f"{key}{self._ending(_CARD)}", b"".join(card))
+    def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
+        card = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
+        self._write_small(f"{key}{self._suffix(_CARD)}", b"".join(card))
 
-    def _sealed(self, pieces: Iterable[bytes]) -> Iterable[bytes]:
+    def _encrypt_if_enabled(self, pieces: Iterable[bytes]) -> Iterable[bytes]:
         return sealed(pieces, self._identity) if self._identity else pieces
 
-    def _ending(self, ending: str) -> str:
+    def _suffix(self, ending: str) -> str:
         return f"{ending}{_SEALED}" if self._identity else ending
 
-    def _unlocked(self, passphrase: str) -> str:
+    def _unlock_identity(self, passphrase: str) -> str:
         if not passphrase:
             raise BackendError(
                 say("The copies at this destination are encrypted."),
@@ -274,7 +274,7 @@ class SnapshotPlace:
             with refusal(), suppress(refusals.AlreadyExistsError):
                 obstore.put(self._store, name, content, mode="create")
         except BackendError as error:
-            if self._where.is_bucket and error.code != UNSUPPORTED:
+            if self._location.is_bucket and error.code != UNSUPPORTED:
                 raise
             if self._read_small(name) is None:
                 self._write_small(name, content)
@@ -287,9 +287,9 @@ class SnapshotPlace:
 
     def _sync(self, name: str) -> None:
         """A folder's files are to outlive a power cut; a bucket's do."""
-        if self._where.is_bucket:
+        if self._location.is_bucket:
             return
-        path = Path(self._where.address, name)
+        path = Path(self._location.address, name)
         with refusals_told(path), path.open("rb") as file:
             os.fsync(file.fileno())
             sync_folder(path.parent)

@@ -75,7 +75,7 @@ def _contents(database: Database) -> Contents:
 
 
 def _small(database: Database, buckets: dict[bytes, int], name: bytes) -> _Entries:
-    return database.small(buckets[name]) if name in buckets else {}
+    return database.read_small_bucket(buckets[name]) if name in buckets else {}
 
 
 def _number(entries: _Entries, name: bytes) -> int:
@@ -128,7 +128,7 @@ def _note_all(database: Database, bucket: int, live: LiveKeys) -> int:
             key, key_end = _after_size(data, value + 1)
             if data[value] != _KEY_FIELD or key_end > end:
                 raise DamagedError
-            live.note(data[key:key_end], lives=len(revision) == _REVISION)
+            live.record(data[key:key_end], lives=len(revision) == _REVISION)
     return int.from_bytes(before[:8])
 
 

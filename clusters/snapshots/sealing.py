@@ -111,23 +111,23 @@ class _Pieces(RawIOBase):
     """Pieces as a file that is read."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
-        self._pieces = iter(pieces)
-        self._rest = memoryview(b"")
+        self._chunks = iter(pieces)
+        self._pending = memoryview(b"")
         self.error: Exception | None = None  # as it was, before others wrap it
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: memoryview) -> int:  # type: ignore[override]  # a buffer
-        while not self._rest:
+        while not self._pending:
             try:
-                self._rest = memoryview(next(self._pieces))
+                self._pending = memoryview(next(self._chunks))
             except StopIteration:
                 return 0
             except Exception as error:
                 self.error = error
                 raise
-        size = min(len(buffer), len(self._rest))
-        buffer[:size] = self._rest[:size]
-        self._rest = self._rest[size:]
+        size = min(len(buffer), len(self._pending))
+        buffer[:size] = self._pending[:size]
+        self._pending = self._pending[size:]
         return size

@@ -87,7 +87,7 @@ class _Stream(io.RawIOBase):
                 raise tarfile.ReadError("header too large")
         return piece
 
-    def pieces(self) -> Iterator[bytes]:
+    def chunks(self) -> Iterator[bytes]:
         return iter(self.read, b"")
 
     def drain(self) -> None:
@@ -162,8 +162,8 @@ class Unpacker:
             with _DECOMPRESSORS[packing](stream) as inner:
                 yield from self._search(inner, name, layer + 1)
         elif read_meta(stream.head) and not _TEMPORARY.search(name):
-            self._note_database(name)
-            yield from stream.pieces()
+            self._record_database(name)
+            yield from stream.chunks()
         stream.drain()  # a decompressor verifies its checksum at the end
 
     def _tar(self, stream: _Stream, layer: int) -> Iterator[bytes]:
@@ -183,7 +183,7 @@ class Unpacker:
 
     def _nested_zip(self, stream: _Stream, layer: int) -> Iterator[bytes]:
         with tempfile.TemporaryFile(dir=self._scratch) as copy:
-            for piece in stream.pieces():
+            for piece in stream.chunks():
                 self._check_disk()
                 with refusals_told(self._scratch):
                     copy.write(piece)
@@ -197,7 +197,7 @@ class Unpacker:
                 with archive.open(entry) as inner:
                     yield from self._search(inner, entry.filename, layer)
 
-    def _note_database(self, name: str) -> None:
+    def _record_database(self, name: str) -> None:
         if self._found is not None:
             text = say(
                 "The archive contains several databases, such as {first} and {second}. "

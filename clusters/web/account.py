@@ -40,7 +40,7 @@ def new_token(request: HttpRequest) -> HttpResponse:
             asker(request), answers["name"], days=answers["days"]
         )
     except SpecError as error:
-        form.refuse(error)
+        form.add_spec_error(error)
         return _shown(request, form, status=INVALID)
     return _shown(request, TokenForm(), fresh={"name": answers["name"], "token": plain})
 

@@ -21,7 +21,7 @@ _PERIODS = [
 class AskingForm(forms.Form):
     """A form whose answers the desk judges."""
 
-    def refuse(self, error: SpecError) -> None:
+    def add_spec_error(self, error: SpecError) -> None:
         """Each problem at its field."""
         for problem in error.problems:
             field = problem.field if problem.field in self.fields else None
@@ -52,7 +52,7 @@ class UserForm(AskingForm):
     role = forms.ChoiceField(
         label=_("Role"),
         choices=[(role, words) for role, (words, _sentence) in ROLES.items()],
-        initial=UserRole.CHANGE,
+        initial=UserRole.OPERATOR,
     )
     is_active = forms.BooleanField(label=_("Active"), required=False, initial=True)
 

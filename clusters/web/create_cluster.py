@@ -158,7 +158,7 @@ def _previewed(data: QueryDict, wanted: ClusterRequest) -> str:
 def _judged_again(data: QueryDict, error: SpecError) -> Proposal:
     """The problems of now; those of the attempt when they have gone meanwhile."""
     proposal = judge(data)
-    if not proposal.trouble:
+    if not proposal.problem_fields:
         proposal.form.add_problems(error.problems)
     return proposal
 

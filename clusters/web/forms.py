@@ -45,7 +45,7 @@ class ClusterForm(WithOptions):
             help_text=_("Any etcd version from 3.4 to 3.7. Overrides the list."),
         )
         self.fields.update(discovery_fields())
-        self.describe()
+        self.add_aria_attributes()
 
     def to_request(self) -> ClusterRequest:
         """The request; what could not be read of it is as if it had been left empty."""
@@ -81,7 +81,7 @@ class ClusterForm(WithOptions):
         return problem.field if problem.field in self.fields else ""
 
     @property
-    def noted(self) -> list[forms.BoundField]:
+    def static_note_fields(self) -> list[forms.BoundField]:
         """Fields whose notes stand alone, not within a part that is drawn anew."""
         drawn = {"hosts", "accept", "bootstrap", "discovery.store", "discovery.dns"}
         return [field for field in self if field.name not in drawn]
@@ -111,7 +111,7 @@ class ClusterForm(WithOptions):
         return name in self.fields and name not in _FIRST
 
     @property
-    def own_settings(self) -> tuple[str, ...]:
+    def changed_settings(self) -> tuple[str, ...]:
         """The fields of that part that say something else than they do at first."""
         return tuple(
             name

@@ -74,7 +74,7 @@ class ImportForm(forms.Form):
         return name in {"env_file", "version", "service"}
 
     @property
-    def own_settings(self) -> tuple[str, ...]:
+    def changed_settings(self) -> tuple[str, ...]:
         """The fields of that part that were filled in."""
         return tuple(n for n in self.fields if self.is_setting(n) and self.data.get(n))
 
@@ -104,7 +104,7 @@ class ImportForm(forms.Form):
         return name if name in self.fields else "compose"
 
     @property
-    def noted(self) -> list[forms.BoundField]:
+    def static_note_fields(self) -> list[forms.BoundField]:
         """Fields whose notes stand alone, not within a part that is drawn anew."""
         return [
             field for field in self if field.name not in {"accept", "discovery", "host"}

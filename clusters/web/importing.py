@@ -50,7 +50,7 @@ class ImportProposal(Judged):
         )
 
     @property
-    def most_bytes(self) -> int:
+    def max_bytes(self) -> int:
         """Of a file that may be read; in UTF-16 a letter has two."""
         return 2 * LARGEST
 
@@ -135,7 +135,7 @@ def _judge(data: QueryDict) -> ImportProposal:
     form.add_problems(view.problems)
     if view.request is not None:
         accept = (*view.request.accept, *form.accepted)
-        proposal.judge(replace(view.request, accept=accept), around)
+        proposal.evaluate(replace(view.request, accept=accept), around)
     return proposal
 
 
@@ -155,7 +155,7 @@ def _created(request: HttpRequest, data: QueryDict) -> HttpResponse:
             previewed=_previewed(data, proposal),
         )
     except SpecError as error:
-        if not proposal.trouble:
+        if not proposal.problem_fields:
             proposal.form.add_problems(error.problems)
         return _form(request, proposal, status=INVALID)
     except (ConflictError, IdempotencyError) as error:

@@ -33,7 +33,7 @@ class WithOptions(forms.Form):
         super().__init__(*given, **named)
         self.fields.update(option_fields())
 
-    def describe(self) -> None:
+    def add_aria_attributes(self) -> None:
         """Tie each field to what is said of it."""
         for name, field in self.fields.items():
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
@@ -76,7 +76,7 @@ class OptionsForm(WithOptions):
             name: row for name, row in CONTAINER_FIELDS.items() if name in container
         }
         self.fields.update(request_fields(rows))
-        self.describe()
+        self.add_aria_attributes()
         self._now = now
         self._container = container
 

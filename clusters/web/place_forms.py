@@ -33,7 +33,7 @@ class PlaceForm(forms.Form):
     encrypt = forms.CharField(label=_("Encryption"), max_length=20, required=False)
     passphrase_again = forms.CharField(
         label=_("Repeat the passphrase"),
-        max_length=PLACE_FIELDS["passphrase"].longest,
+        max_length=PLACE_FIELDS["passphrase"].max_length,
         required=False,
         strip=False,
         help_text=_(

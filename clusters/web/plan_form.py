@@ -64,7 +64,7 @@ class PlanForm(Protocol):
     def is_setting(self, name: str) -> bool: ...
 
     @property
-    def own_settings(self) -> tuple[str, ...]: ...
+    def changed_settings(self) -> tuple[str, ...]: ...
 
 
 @dataclass(kw_only=True, slots=True)
@@ -86,7 +86,7 @@ class Judged:
     accepted: tuple[str, ...] = ()
     check: CheckView | None = None
 
-    def judge(self, request: ClusterRequest, around: Surroundings) -> None:
+    def evaluate(self, request: ClusterRequest, around: Surroundings) -> None:
         """Compare a request with all rules, and draw its plan when they hold."""
         found = queries.judge_cluster(request, around)
         self.accepted = request.accept
@@ -111,7 +111,7 @@ class Judged:
         return not any(looks) or None in looks
 
     @property
-    def trouble(self) -> list[tuple[str, str]]:
+    def problem_fields(self) -> list[tuple[str, str]]:
         """Every field that needs a person, with its label, from top to bottom."""
         waiting = {w.field for w in self.warnings if not w.is_accepted}
         return [
@@ -123,7 +123,9 @@ class Judged:
     @property
     def blockers(self) -> tuple[Blocker, ...]:
         """Everything that keeps the plan from being carried out."""
-        fields = (Blocker(f"notes-{name}", label) for name, label in self.trouble)
+        fields = (
+            Blocker(f"notes-{name}", label) for name, label in self.problem_fields
+        )
         count = len(self.form.errors.get(NON_FIELD_ERRORS, ()))
         general = [Blocker("plan", gettext("Plan"))] * count
         checks = (
@@ -142,8 +144,8 @@ class Judged:
     @property
     def shows_settings(self) -> bool:
         """Whether the settings are open: one was filled in, or needs a person."""
-        needed = any(self.form.is_setting(name) for name, _ in self.trouble)
-        return bool(self.form.own_settings) or needed or self.lacks_setting
+        needed = any(self.form.is_setting(name) for name, _ in self.problem_fields)
+        return bool(self.form.changed_settings) or needed or self.lacks_setting
 
     @property
     def lacks_setting(self) -> bool:

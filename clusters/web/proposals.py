@@ -105,7 +105,7 @@ def judge(data: QueryDict) -> Proposal:
         versions=offers_of(places, request),
         meeting=meeting_of(request, data, places),
     )
-    proposal.judge(request, around)
+    proposal.evaluate(request, around)
     proposal.check = _check_of(proposal.plan, words(data, "check"))
     return proposal
 

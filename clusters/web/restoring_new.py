@@ -37,7 +37,7 @@ class RestoreForm(WithOptions):
                 "One per member, separated by commas. Default: those of the deleted "
                 "cluster if they are free, otherwise free ports."
             )
-        self.describe()
+        self.add_aria_attributes()
 
     def settings(self) -> RestoreSettings:
         """An emptied option is removed; one that was not sent is inherited."""

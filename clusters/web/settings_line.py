@@ -26,7 +26,7 @@ _SHOWN = frozenset({"version", "other_version", "client_ports", "client_port"})
 def cluster_settings(form: ClusterForm, version: str) -> tuple[str, ...]:
     """`version` is the one that would be created."""
     mode = mode_of(form.data.get("bootstrap", ""))
-    others = (n for n in form.own_settings if not n.startswith("discovery."))
+    others = (n for n in form.changed_settings if not n.startswith("discovery."))
     parts = _joined(
         form.data.get("other_version") or form.data.get("version") or version,
         str(_MODES[mode]),
@@ -50,7 +50,7 @@ def store_settings(form: StoreForm, version: str) -> tuple[str, ...]:
         form.data.get("version") or version,
         "",
         form.data.get("client_port", ""),
-        form.own_settings,
+        form.changed_settings,
     )
 
 

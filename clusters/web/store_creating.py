@@ -79,7 +79,7 @@ def _judge(data: QueryDict) -> StoreProposal:
     versions = offers_of(chosen, asked) if is_known else Offers()
     proposal = StoreProposal(form=form, hosts=around.hosts, versions=versions)
     if is_known:
-        proposal.judge(asked, around)
+        proposal.evaluate(asked, around)
     return proposal
 
 
@@ -105,7 +105,7 @@ def _created(request: HttpRequest) -> HttpResponse:
 def _judged_again(data: QueryDict, error: SpecError) -> StoreProposal:
     """The problems of now; those of the attempt when they have gone meanwhile."""
     proposal = _judge(data)
-    if not proposal.trouble:
+    if not proposal.problem_fields:
         proposal.form.add_problems(error.problems)
     return proposal
 

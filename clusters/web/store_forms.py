@@ -79,13 +79,13 @@ class StoreForm(forms.Form):
         return name if name in self.fields else ""
 
     @property
-    def noted(self) -> list[forms.BoundField]:
+    def static_note_fields(self) -> list[forms.BoundField]:
         """Fields whose notes stand alone, not within a part that is drawn anew."""
         drawn = {"accept", "host"}
         return [field for field in self if field.name not in drawn]
 
     @property
-    def own_settings(self) -> tuple[str, ...]:
+    def changed_settings(self) -> tuple[str, ...]:
         """What was filled in of the settings that are closed at first."""
         given = (name for name in _SETTINGS if self.data.get(name))
         return tuple(name for name in given if self.data[name] != LOOPBACK)

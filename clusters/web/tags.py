@@ -102,7 +102,7 @@ def what_cancels(kind: str) -> str:
             "The operation stops after the current step and removes everything it "
             "created."
         )
-    if rules.way_back:
+    if rules.rollback:
         return gettext(
             "The operation stops after the current step and rolls back all members."
         )

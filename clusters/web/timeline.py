@@ -27,10 +27,10 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.CREATE_NETWORK: gettext_lazy("Network and storage"),
     StepKind.JOIN_NETWORK: gettext_lazy("Network and storage"),
     StepKind.PREPARE_RESTORE: gettext_lazy("Checks"),
-    StepKind.SAVE_EARLIER_DATA: gettext_lazy("Checks"),
+    StepKind.SAVE_PREVIOUS_DATA: gettext_lazy("Checks"),
     StepKind.COPY_FIRST: gettext_lazy("Checks"),
     StepKind.CREATE_VOLUME: gettext_lazy("Network and storage"),
-    StepKind.PREPARE_TICKET: gettext_lazy("Discovery"),
+    StepKind.PREPARE_DISCOVERY: gettext_lazy("Discovery"),
     StepKind.ATTACH_STORE: gettext_lazy("Discovery"),
     StepKind.CREATE_DNS: gettext_lazy("Discovery"),
     StepKind.START_DNS: gettext_lazy("Discovery"),
@@ -42,16 +42,16 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.DEFRAGMENT: gettext_lazy("Members"),
     StepKind.CLEAR_ALARMS: gettext_lazy("Final steps"),
     StepKind.TAKE_SNAPSHOT: gettext_lazy("Members"),
-    StepKind.PROVE_SNAPSHOT: gettext_lazy("Members"),
-    StepKind.KEEP_DATA: gettext_lazy("Final steps"),
-    StepKind.KEEP_OPTIONS: gettext_lazy("Final steps"),
+    StepKind.VERIFY_SNAPSHOT: gettext_lazy("Members"),
+    StepKind.COMMIT_DATA: gettext_lazy("Final steps"),
+    StepKind.COMMIT_OPTIONS: gettext_lazy("Final steps"),
     StepKind.PREPARE_DOWNGRADE: gettext_lazy("Checks"),
-    StepKind.KEEP_VERSION: gettext_lazy("Final steps"),
+    StepKind.COMMIT_VERSION: gettext_lazy("Final steps"),
     StepKind.UNSET_RESTART_POLICY: gettext_lazy("Members"),
     StepKind.SAVE_RUNNING_DATA: gettext_lazy("Members"),
     StepKind.REMOVE_MEMBER: gettext_lazy("Members"),
-    StepKind.RESCUE_DATA: gettext_lazy("Members"),
-    StepKind.REMOVE_STRANGER: gettext_lazy("Members"),
+    StepKind.TAKE_OFFLINE_SNAPSHOT: gettext_lazy("Members"),
+    StepKind.REMOVE_UNKNOWN_MEMBER: gettext_lazy("Members"),
     StepKind.LEAVE_CLUSTER: gettext_lazy("Members"),
     StepKind.JOIN_CLUSTER: gettext_lazy("Members"),
     StepKind.RESTORE_DATA: gettext_lazy("Members"),
@@ -188,7 +188,9 @@ def _sameness(step: PlannedStep) -> tuple[str, str]:
 def _phases(steps: Iterable[StepLine]) -> tuple[Phase, ...]:
     """Where members change one after the other, each is a phase of its own."""
     ordered = sorted(steps, key=lambda step: (_order(step.kind), step.seq))
-    if any(step.member or step.kind == StepKind.RESCUE_DATA for step in ordered):
+    if any(
+        step.member or step.kind == StepKind.TAKE_OFFLINE_SNAPSHOT for step in ordered
+    ):
         ordered.sort(key=lambda step: step.seq)
     grouped = _by_title(ordered, lambda step: step.member or _title(step.kind))
     is_rolling = len({step.member for step in ordered if step.member}) > 1

@@ -24,7 +24,7 @@ class Passing(FileUploadHandler):
     def __init__(self, upload: Upload) -> None:
         super().__init__()
         self.upload = upload
-        self.refusal: PanelError | None = None
+        self.error: PanelError | None = None
 
     def new_file(self, *args: Any, **more: Any) -> None:
         if self.file_name or args[0] != "file":
@@ -35,7 +35,7 @@ class Passing(FileUploadHandler):
         try:
             self.upload.write(raw_data)
         except PanelError as error:
-            self.refusal = error
+            self.error = error
             raise StopUpload(connection_reset=True) from error
 
     def file_complete(self, file_size: int) -> None:
@@ -64,8 +64,8 @@ def upload(request: HttpRequest) -> HttpResponse:
 @csrf_protect
 def _kept(request: HttpRequest, passing: Passing) -> HttpResponse:
     name = words(request.POST, "name")
-    if passing.refusal is not None:
-        raise passing.refusal
+    if passing.error is not None:
+        raise passing.error
     if not passing.file_name:
         none = Problem(field="file", code="file_missing", text=say("Choose a file."))
         raise SpecError([none])

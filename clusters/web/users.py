@@ -39,7 +39,7 @@ def create(request: HttpRequest) -> HttpResponse:
             made = actions.create_user(asker(request), _wanted(form))
             return _link(request, made.pk)
         except SpecError as error:
-            form.refuse(error)
+            form.add_spec_error(error)
     status = INVALID if form.errors else 200
     return render(request, "users/new.html", {"form": form}, status=status)
 
@@ -60,7 +60,7 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
             messages.success(request, said)
             return redirect("users")
         except SpecError as error:
-            form.refuse(error)
+            form.add_spec_error(error)
         except ConflictError as error:
             conflict, status = told(error), status_of(error)
     context = {
@@ -96,7 +96,7 @@ def delete(request: HttpRequest, user_id: int) -> HttpResponse:
             messages.success(request, said)
             return redirect("users")
         except SpecError as error:
-            form.refuse(error)
+            form.add_spec_error(error)
             status = INVALID
         except ConflictError as error:
             conflict, status = told(error), status_of(error)

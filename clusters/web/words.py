@@ -154,7 +154,7 @@ STEP_TITLES: Mapping[str, Words] = {
     StepKind.PULL_IMAGE: _("Fetch etcd {name}"),
     StepKind.CREATE_NETWORK: _("Create the network {name}"),
     StepKind.JOIN_NETWORK: _("Join the network {name}"),
-    StepKind.PREPARE_TICKET: _("Get a token from {name}"),
+    StepKind.PREPARE_DISCOVERY: _("Get a token from {name}"),
     StepKind.ATTACH_STORE: _("Connect {name} to the cluster's network"),
     StepKind.CREATE_DNS: _("Create the name server {name}"),
     StepKind.START_DNS: _("Start the name server {name}"),
@@ -175,20 +175,22 @@ STEP_TITLES: Mapping[str, Words] = {
     StepKind.VERIFY_WRITES: _("Check that {name} accepts writes"),
     StepKind.TAKE_SNAPSHOT: _("Take a snapshot of {name}"),
     StepKind.COPY_FIRST: _("Take a snapshot of {name} first"),
-    StepKind.PROVE_SNAPSHOT: _("Verify a snapshot of {name}"),
+    StepKind.VERIFY_SNAPSHOT: _("Verify a snapshot of {name}"),
     StepKind.PREPARE_RESTORE: _("Prepare the restore of {name}"),
-    StepKind.SAVE_EARLIER_DATA: _(
+    StepKind.SAVE_PREVIOUS_DATA: _(
         "Save the data of {name} from before the previous restore"
     ),
     StepKind.SAVE_RUNNING_DATA: _("Take a snapshot of a running member of {name}"),
-    StepKind.RESCUE_DATA: _("Save the data of the most advanced member of {name}"),
+    StepKind.TAKE_OFFLINE_SNAPSHOT: _(
+        "Save the data of the most advanced member of {name}"
+    ),
     StepKind.RESTORE_DATA: _("Restore the data of {name}"),
-    StepKind.KEEP_DATA: _("Record the restored data of {name}"),
-    StepKind.KEEP_OPTIONS: _("Save the new options of {name}"),
+    StepKind.COMMIT_DATA: _("Record the restored data of {name}"),
+    StepKind.COMMIT_OPTIONS: _("Save the new options of {name}"),
     StepKind.PREPARE_DOWNGRADE: _("Prepare {name} for the downgrade"),
-    StepKind.KEEP_VERSION: _("Wait until {name} has the new cluster version"),
+    StepKind.COMMIT_VERSION: _("Wait until {name} has the new cluster version"),
     StepKind.UNSET_RESTART_POLICY: _("Turn off automatic restart of {name}"),
-    StepKind.REMOVE_STRANGER: _("Remove {name} from etcd's member list"),
+    StepKind.REMOVE_UNKNOWN_MEMBER: _("Remove {name} from etcd's member list"),
     StepKind.LEAVE_CLUSTER: _("Remove {name} from etcd's member list"),
     StepKind.JOIN_CLUSTER: _("Add the new {name} as a learner"),
     StepKind.PROMOTE_MEMBER: _("Promote {name} once it has caught up"),

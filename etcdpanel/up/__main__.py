@@ -57,7 +57,7 @@ def main(words: list[str]) -> int:
     try:
         call(parser().parse_args(words))
     except LaunchError as error:
-        complain(error.whole())
+        complain(error.full_message())
         return error.code
     except Exception as error:
         # Known by name, for only Django can name the class.

@@ -23,7 +23,7 @@ def start(home: Home) -> dict[str, Any] | None:
     """What a new panel tells about itself; nothing when one runs already."""
     if lock.holder(home) is not None:
         return None
-    home.make()
+    home.create()
     log = home.logs / "panel.log"
     readable, writable = os.pipe()
     with log.open("wb") as output:

@@ -37,10 +37,10 @@ class Child:
     """A part's process, the only one of its part at a time."""
 
     def __init__(self, part: Part) -> None:
-        self.part = part
+        self.spec = part
         self.process: subprocess.Popen[bytes] | None = None
-        self.deaths = 0
-        self.due = 0.0
+        self.crash_count = 0
+        self.restart_at = 0.0
         self.started = 0.0
 
     @property
@@ -50,21 +50,21 @@ class Child:
     def start(self) -> None:
         """In a session of its own: Ctrl-C reaches only the parent, which stops
         its children in order."""
-        rotate(self.part.log)
-        with self.part.log.open("ab") as log:
+        rotate(self.spec.log)
+        with self.spec.log.open("ab") as log:
             self.process = subprocess.Popen(  # noqa: S603  # our own commands
-                self.part.command,
+                self.spec.command,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
                 cwd=ROOT,
-                env={**os.environ, **FRUGAL, **self.part.variables},
-                pass_fds=self.part.pass_fds,
+                env={**os.environ, **FRUGAL, **self.spec.variables},
+                pass_fds=self.spec.pass_fds,
                 start_new_session=True,
             )
         self.started = time.monotonic()
 
-    def ended(self) -> str:
+    def poll_exit(self) -> str:
         """How it ended, in words, once; empty while it runs or waits."""
         if self.process is None or self.process.poll() is None:
             return ""
@@ -73,9 +73,9 @@ class Child:
         # Its children would go on beside the next start's.
         kill_group(self.process.pid)
         self.process = None
-        self.deaths = 1 if lived > SETTLED else self.deaths + 1
-        delay = DELAYS[min(self.deaths, len(DELAYS)) - 1]
-        self.due = time.monotonic() + delay
+        self.crash_count = 1 if lived > SETTLED else self.crash_count + 1
+        delay = DELAYS[min(self.crash_count, len(DELAYS)) - 1]
+        self.restart_at = time.monotonic() + delay
         again = f"restarting in {delay:g} s" if delay else "restarting"
         return f"{how(code)} after {lived:.0f} s; {again}"
 

@@ -32,7 +32,7 @@ class LaunchError(Exception):
         self.code = code
         self.evidence = tuple(evidence)
 
-    def whole(self) -> str:
+    def full_message(self) -> str:
         return "\n".join([str(self), *(f"  | {line}" for line in self.evidence)])
 
 

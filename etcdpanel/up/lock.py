@@ -25,7 +25,7 @@ class Lock:
     """The kernel frees it when its process dies, however that happens."""
 
     def __init__(self, home: Home, address: str) -> None:
-        home.make()
+        home.create()
         self.descriptor = os.open(lock_file(home), os.O_RDWR | os.O_CREAT, 0o600)
         try:
             fcntl.flock(self.descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -35,16 +35,16 @@ class Preparation:
     def processes(self) -> list[subprocess.Popen[str]]:
         return [self.database, *([self.static] if self.static else [])]
 
-    def is_over(self) -> bool:
+    def is_finished(self) -> bool:
         return all(process.poll() is not None for process in self.processes)
 
-    def end(self) -> None:
+    def kill(self) -> None:
         for process in self.processes:
             if process.poll() is None:
                 process.kill()
                 process.wait()
 
-    def told(self) -> dict[str, str]:
+    def result(self) -> dict[str, str]:
         """What `prepare` says about the first admin."""
         output, _ = self.database.communicate()
         codes = {process.returncode for process in self.processes}

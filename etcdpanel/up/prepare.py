@@ -116,7 +116,7 @@ def first_admin() -> dict[str, str]:
 def main(tasks: list[str]) -> None:
     check_settings()
     home = homes.from_environment()
-    home.make()
+    home.create()
     if "static" in tasks and static_is_stale(home):
         set_up()
         collect_static(home)

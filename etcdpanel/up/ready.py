@@ -15,27 +15,27 @@ class Readiness:
 
     def __init__(self, wake: Wake, asks: Callable[[], bool]) -> None:
         self.wake = wake
-        self.asks = asks
-        self.yes = threading.Event()
-        self.enough = threading.Event()
-        threading.Thread(target=self.ask, daemon=True).start()
+        self.check = asks
+        self.ready = threading.Event()
+        self.canceled = threading.Event()
+        threading.Thread(target=self.poll, daemon=True).start()
 
-    def ask(self) -> None:
-        while not self.enough.is_set():
-            if self.asks():
-                self.yes.set()
-                self.wake.ring()
+    def poll(self) -> None:
+        while not self.canceled.is_set():
+            if self.check():
+                self.ready.set()
+                self.wake.notify()
                 return
-            self.enough.wait(PAUSE)
+            self.canceled.wait(PAUSE)
 
     def __call__(self) -> bool:
-        return self.yes.is_set()
+        return self.ready.is_set()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.enough.set()
+        self.canceled.set()
 
 
 def healthy(host: str, port: int) -> bool:

@@ -53,13 +53,13 @@ class Launch:
         self.wake = Wake()
         self.supervisor = Supervisor(self.home, self.wake)
 
-    def up(self) -> Started:
+    def start(self) -> Started:
         if not env.secret("ETCDPANEL_REDIS_URL"):
             self.start_broker()
         self.supervisor.start(parts.web_part(self.home, self.listener, self.gate))
-        self.supervisor.unready.add("web")
+        self.supervisor.unsupervised.add("web")
         admin = self.prepare()
-        self.supervisor.unready.clear()
+        self.supervisor.unsupervised.clear()
         self.gate.open()
         self.supervisor.start(parts.worker_part(self.home))
         self.await_web()
@@ -74,57 +74,57 @@ class Launch:
 
     def start_broker(self) -> None:
         self.supervisor.start(parts.broker_part(self.home))
-        if self.broker_answers():
+        if self.wait_for_broker():
             return
-        self.refuse_if_stopped()
+        self.raise_if_stopped()
         # Its port was taken meanwhile, or it cannot read what it kept: only doorbells,
         # and the sweep needs none.
         self.supervisor.children["broker"].kill()
         away = broker.set_aside(self.home)
         self.supervisor.start(parts.broker_part(self.home))
-        if not self.broker_answers():
-            raise self.failed("broker", "The embedded broker did not start.")
+        if not self.wait_for_broker():
+            raise self.startup_error("broker", "The embedded broker did not start.")
         if away is not None:
             complain(f"The broker could not read its file; it was moved to {away}.")
 
-    def broker_answers(self) -> bool:
+    def wait_for_broker(self) -> bool:
         with Readiness(self.wake, lambda: broker.answers(self.home)) as ready:
-            return self.supervisor.until(ready, BROKER_SECONDS)
+            return self.supervisor.run_until(ready, BROKER_SECONDS)
 
     def prepare(self) -> dict[str, str]:
         preparation = Preparation(self.home)
         try:
-            self.supervisor.until(preparation.is_over, PREPARE_SECONDS)
+            self.supervisor.run_until(preparation.is_finished, PREPARE_SECONDS)
         finally:
-            preparation.end()
-        self.refuse_if_stopped()
-        return preparation.told()
+            preparation.kill()
+        self.raise_if_stopped()
+        return preparation.result()
 
     def await_web(self) -> None:
         address = self.listener.getsockname()[:2]
         web = self.supervisor.children["web"]
         with Readiness(self.wake, lambda: healthy(*address)) as ready:
-            self.supervisor.until(
-                lambda: ready() or web.deaths >= DEATHS, READY_SECONDS
+            self.supervisor.run_until(
+                lambda: ready() or web.crash_count >= DEATHS, READY_SECONDS
             )
             if ready():
                 return
-        self.refuse_if_stopped()
-        raise self.failed("web", "The panel did not start to answer.")
+        self.raise_if_stopped()
+        raise self.startup_error("web", "The panel did not start to answer.")
 
-    def refuse_if_stopped(self) -> None:
-        if self.wake.asked_to_stop:
+    def raise_if_stopped(self) -> None:
+        if self.wake.stop_requests:
             raise LaunchError("Stopped before the panel was up.")
 
-    def failed(self, name: str, sentence: str) -> LaunchError:
-        log = self.supervisor.children[name].part.log
+    def startup_error(self, name: str, sentence: str) -> LaunchError:
+        log = self.supervisor.children[name].spec.log
         return LaunchError(
             f"{sentence} Last lines of {log}:",
             code=NOT_READY,
             evidence=last_lines(log, 15),
         )
 
-    def down(self) -> None:
+    def stop(self) -> None:
         self.gate.open()
         self.supervisor.stop(after={"web": self.listener.close})
         self.lock.release()
@@ -134,14 +134,14 @@ def run(report_to: int | None = None) -> None:
     """In the foreground; with `report_to`, for another process that waits for it."""
     launch = Launch()
     try:
-        started = launch.up()
+        started = launch.start()
         if report_to is None:
             greet(started, launch)
         else:
             report(started, report_to)
-        launch.supervisor.forever()
+        launch.supervisor.run_forever()
     finally:
-        launch.down()
+        launch.stop()
     say("The panel has stopped. Members keep running.")
 
 

@@ -23,88 +23,88 @@ class Supervisor:
         self.home = home
         self.wake = wake
         self.children: dict[str, Child] = {}
-        self.pulse = Pulse(home.worker_pulse)
+        self.heartbeat = Pulse(home.worker_heartbeat)
         # Not looked after yet: what keeps one from starting is told elsewhere.
-        self.unready: set[str] = set()
-        self.is_noted = True
+        self.unsupervised: set[str] = set()
+        self.is_recorded = True
 
     def start(self, part: Part) -> None:
         child = self.children[part.name] = Child(part)
         child.start()
-        self.note()
+        self.record_children()
 
-    def note(self) -> None:
+    def record_children(self) -> None:
         """For the next start, should this parent die without stopping them.
 
         On a full disk it is written down later: the panel goes on meanwhile.
         """
         try:
             records.write(
-                self.home, {c.part.name: c.pid for c in self.children.values()}
+                self.home, {c.spec.name: c.pid for c in self.children.values()}
             )
         except OSError as error:
-            if self.is_noted:
+            if self.is_recorded:
                 complain(f"Could not record the panel's processes: {error}")
-            self.is_noted = False
+            self.is_recorded = False
         else:
-            self.is_noted = True
+            self.is_recorded = True
 
-    def until(self, happened: Callable[[], bool], seconds: float) -> bool:
+    def run_until(self, happened: Callable[[], bool], seconds: float) -> bool:
         """Keep them up until that happens, the time is over or one asks to stop."""
         end = time.monotonic() + seconds
-        while not self.wake.asked_to_stop and not happened():
+        while not self.wake.stop_requests and not happened():
             left = end - time.monotonic()
             if left <= 0:
                 return False
-            self.wake.wait(min(left, self.look()))
-        return not self.wake.asked_to_stop
+            self.wake.wait(min(left, self.check_children()))
+        return not self.wake.stop_requests
 
-    def forever(self) -> None:
-        self.until(lambda: False, float("inf"))
+    def run_forever(self) -> None:
+        self.run_until(lambda: False, float("inf"))
 
-    def look(self) -> float:
+    def check_children(self) -> float:
         """Start again what died; how long until there is something to do."""
         pause = LOOK_EVERY
-        watched = [c for n, c in self.children.items() if n not in self.unready]
+        watched = [c for n, c in self.children.items() if n not in self.unsupervised]
         for child in watched:
-            if sentence := child.ended():
-                self.report(child, sentence)
-            pause = min(pause, self.revive(child))
-            rotate(child.part.log)
-        self.replace_silent_worker()
-        if not self.is_noted:
-            self.note()
+            if sentence := child.poll_exit():
+                self.report_exit(child, sentence)
+            pause = min(pause, self.restart_if_due(child))
+            rotate(child.spec.log)
+        self.restart_stuck_worker()
+        if not self.is_recorded:
+            self.record_children()
             pause = min(pause, NOTE_AGAIN)
         return pause
 
-    def revive(self, child: Child) -> float:
+    def restart_if_due(self, child: Child) -> float:
         if child.process is not None:
             return LOOK_EVERY
-        left = child.due - time.monotonic()
+        left = child.restart_at - time.monotonic()
         if left > 0:
             return left
         child.start()
-        self.note()
+        self.record_children()
         return LOOK_EVERY
 
     @staticmethod
-    def report(child: Child, sentence: str) -> None:
-        log = child.part.log
+    def report_exit(child: Child, sentence: str) -> None:
+        log = child.spec.log
         last = "".join(f"\n  | {line[:160]}" for line in last_lines(log, 3))
-        complain(f"{child.part.name} {sentence}. Log: {log}{last}")
+        complain(f"{child.spec.name} {sentence}. Log: {log}{last}")
 
-    def replace_silent_worker(self) -> None:
+    def restart_stuck_worker(self) -> None:
         """One that lives but takes no message; the sweep comes every 5 s."""
         worker = self.children.get("worker")
-        if worker is None or worker.process is None or not self.scheduler_runs():
+        if worker is None or worker.process is None or not self.is_scheduler_settled():
             return
-        if self.pulse.silence(since=worker.started) > SILENCE:
+        if self.heartbeat.seconds_idle(since=worker.started) > SILENCE:
             complain(f"worker took no task for {SILENCE:.0f} s; restarting it")
             worker.kill()
             worker.start()
-            self.note()
+            self.record_children()
 
-    def scheduler_runs(self) -> bool:
+    def is_scheduler_settled(self) -> bool:
         beat = self.children.get("beat")
         return bool(beat and beat.process and time.monotonic() - beat.started > SILENCE)
 
@@ -113,7 +113,7 @@ class Supervisor:
 
         Asked once more, for instance by a second Ctrl-C, it stops waiting.
         """
-        patience = max(self.wake.asked_to_stop, 1)
+        patience = max(self.wake.stop_requests, 1)
         for name in records.ORDER:
             if name in self.children:
                 self.stop_one(self.children[name], patience)
@@ -124,8 +124,8 @@ class Supervisor:
         if child.process is None:
             return
         child.process.terminate()
-        end = time.monotonic() + child.part.stop_seconds
-        while child.process.poll() is None and self.wake.asked_to_stop <= patience:
+        end = time.monotonic() + child.spec.stop_seconds
+        while child.process.poll() is None and self.wake.stop_requests <= patience:
             left = end - time.monotonic()
             if left <= 0:
                 break
@@ -139,12 +139,12 @@ class Pulse:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        self.seen: float | None = None
-        self.changed = time.monotonic()
+        self.last_mtime: float | None = None
+        self.changed_at = time.monotonic()
 
-    def silence(self, *, since: float) -> float:
+    def seconds_idle(self, *, since: float) -> float:
         found = self.path.stat().st_mtime if self.path.exists() else None
         now = time.monotonic()
-        if found != self.seen:
-            self.seen, self.changed = found, now
-        return now - max(self.changed, since)
+        if found != self.last_mtime:
+            self.last_mtime, self.changed_at = found, now
+        return now - max(self.changed_at, since)

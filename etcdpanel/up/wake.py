@@ -12,7 +12,7 @@ class Wake:
     """Turns signals into the end of a wait, so that nothing polls."""
 
     def __init__(self) -> None:
-        self.asked_to_stop = 0
+        self.stop_requests = 0
         self.readable, self.writable = os.pipe()
         os.set_blocking(self.readable, False)
         os.set_blocking(self.writable, False)
@@ -23,9 +23,9 @@ class Wake:
         signal.signal(signal.SIGCHLD, lambda *_: None)
 
     def _count(self, _number: int, _frame: FrameType | None) -> None:
-        self.asked_to_stop += 1
+        self.stop_requests += 1
 
-    def ring(self) -> None:
+    def notify(self) -> None:
         """End the wait from another thread."""
         os.write(self.writable, b"!")
 

@@ -20,12 +20,12 @@ class Bell:
 
     def __init__(self, error=None):
         self.error = error
-        self.rung = []
+        self.sent_tasks = []
         self.hangs = threading.Event()
         self.hangs.set()
 
     def send_task(self, name, subjects):
-        self.rung.append((name, *subjects))
+        self.sent_tasks.append((name, *subjects))
         self.hangs.wait(120)
         if self.error:
             raise self.error
@@ -56,14 +56,14 @@ def test_a_broker_that_is_well_has_the_message_when_the_asker_is_answered(
 ):
     bell = hang()
     ringing._ring("watch_store", 7)
-    assert bell.rung == [("clusters.tasks.watch_store", "7")]
+    assert bell.sent_tasks == [("clusters.tasks.watch_store", "7")]
 
 
 def test_a_dead_broker_is_no_fault_of_the_asker(patient, hang):
     bell = hang(OperationalError("dead"))
     for _ in range(3 * ringing.MOST_HANDS):
         ringing._ring("watch_store", 7)
-    assert len(bell.rung) == 3 * ringing.MOST_HANDS
+    assert len(bell.sent_tasks) == 3 * ringing.MOST_HANDS
 
 
 def test_a_broker_that_hangs_holds_no_asker_and_few_threads(impatient, hang):
@@ -73,7 +73,7 @@ def test_a_broker_that_hangs_holds_no_asker_and_few_threads(impatient, hang):
     for _ in range(20):
         ringing._ring("watch_store", 7)
     assert time.monotonic() - began < 5
-    until(lambda: len(bell.rung) == ringing.MOST_HANDS)
+    until(lambda: len(bell.sent_tasks) == ringing.MOST_HANDS)
     assert threading.active_count() <= before + ringing.MOST_HANDS
     bell.hangs.set()
     for _ in range(ringing.MOST_HANDS):  # each hand is free again
@@ -88,9 +88,9 @@ def test_each_task_that_is_called_by_name_is_there(patient, hang, monkeypatch):
     rings = [value for name, value in vars(ringing).items() if name.startswith("ring_")]
     for ring in rings:
         ring(*(["7"] if signature(ring).parameters else []))
-    assert len(bell.rung) == len(rings) > 3
+    assert len(bell.sent_tasks) == len(rings) > 3
     current_app.loader.import_default_modules()
-    assert {name for name, *_ in bell.rung} <= set(current_app.tasks)
+    assert {name for name, *_ in bell.sent_tasks} <= set(current_app.tasks)
 
 
 def test_a_web_process_does_not_load_the_engine(tmp_path):

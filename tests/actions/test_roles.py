@@ -104,14 +104,14 @@ def taken(node):
 
 
 def test_a_user_without_a_restriction_may_change(ann):
-    assert role_of(ann) == UserRole.CHANGE
+    assert role_of(ann) == UserRole.OPERATOR
     assert not only_looks(ann)
 
 
 def test_a_restriction_comes_and_goes(looker):
-    assert role_of(looker) == UserRole.LOOK
+    assert role_of(looker) == UserRole.VIEWER
     restrict(looker, looks=False)
-    assert role_of(looker) == UserRole.CHANGE
+    assert role_of(looker) == UserRole.OPERATOR
 
 
 def test_a_superuser_is_never_restricted(ann):

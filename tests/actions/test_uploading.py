@@ -40,7 +40,7 @@ def test_its_manifest_is_what_the_file_says(upload, line):
 
 def test_the_workers_look_at_the_folder_keeps_it(upload, home):
     row = upload(sample())
-    Shelf(SnapshotFolder(home / "snapshots"), 1 << 40).look()
+    Shelf(SnapshotFolder(home / "snapshots"), 1 << 40).maintain()
     assert Snapshot.objects.get() == row
 
 

@@ -45,7 +45,7 @@ class Page:
 
     def __init__(self, response):
         self.status = response.status_code
-        self.leads_to = response.headers.get("Location", "")
+        self.redirect_url = response.headers.get("Location", "")
         self.html = response.content.decode()
         self.text = " ".join(strip_tags(self.html).split())
 
@@ -55,7 +55,7 @@ class Page:
         return " ".join(strip_tags(found.group(1)).split()) if found else ""
 
     @property
-    def error_at_top(self):
+    def non_field_error(self):
         pattern = r'<ul class="errorlist nonfield">(.*?)</ul>'
         found = re.search(pattern, self.html, re.DOTALL)
         return " ".join(strip_tags(found.group(1)).split()) if found else ""

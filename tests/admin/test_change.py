@@ -39,7 +39,7 @@ def test_other_values_that_are_sent_change_nothing(root, idle):
 def test_hands_off_is_set_through_the_desk(root, idle):
     cluster = idle()
     page = root.post(change_url(cluster), seen_generation=1, hands_off="on")
-    assert page.leads_to == LIST
+    assert page.redirect_url == LIST
     cluster.refresh_from_db()
     assert (cluster.hands_off, cluster.generation) == (True, 2)
 
@@ -49,9 +49,9 @@ def test_an_old_form_is_refused_with_what_differs(root, idle):
     actions.set_hands_off(ASKER, "a", hands_off=True)
     page = root.post(change_url(cluster), seen_generation=1)
     assert page.status == 200
-    assert "changed since this form was opened" in page.error_at_top
-    assert "generation: 2 (on your form: 1)." in page.error_at_top
-    assert "automatic repair paused: yes." in page.error_at_top
+    assert "changed since this form was opened" in page.non_field_error
+    assert "generation: 2 (on your form: 1)." in page.non_field_error
+    assert "automatic repair paused: yes." in page.non_field_error
     cluster.refresh_from_db()
     assert cluster.hands_off
 
@@ -61,7 +61,7 @@ def test_saving_once_more_after_the_difference_was_shown_is_meant(root, idle):
     actions.set_hands_off(ASKER, "a", hands_off=True)
     page = root.post(change_url(cluster), seen_generation=1)
     seen = page.value_of("seen_generation")
-    assert root.post(change_url(cluster), seen_generation=seen).leads_to
+    assert root.post(change_url(cluster), seen_generation=seen).redirect_url
     cluster.refresh_from_db()
     assert not cluster.hands_off
 

@@ -24,7 +24,7 @@ def send(root, hosts):
 def test_the_form_becomes_an_operation_and_leads_to_its_page(send):
     page = send()
     operation = Operation.objects.get()
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
     assert (operation.actor_name, operation.via) == ("root", "admin")
     assert Cluster.objects.get().name == "a"
     assert Member.objects.count() == 3
@@ -102,7 +102,7 @@ def test_a_warning_brings_a_box_and_the_ticked_box_lets_it_pass(send):
     assert "With 4 members, the quorum is 3" in page.error_at("size")
     assert page.boxes("accept") == ["size_even", "published_beyond_loopback"]
     page = send(size=4, bind_address="0.0.0.0", accept=page.boxes("accept"))
-    assert page.leads_to
+    assert page.redirect_url
     assert Cluster.objects.get().accepted == ["size_even", "published_beyond_loopback"]
 
 
@@ -125,7 +125,7 @@ def test_a_taken_name_stands_at_the_name(send, idle):
 def test_a_name_that_is_just_being_made_names_who_makes_it(send, ask):
     operation = ask("a")
     page = send()
-    assert "(command) started create of a" in page.error_at_top
+    assert "(command) started create of a" in page.non_field_error
     assert f"/operations/{operation.pk}/" in page.html
 
 
@@ -133,14 +133,14 @@ def test_pressing_twice_makes_one_operation(send, root):
     key = root.get(ADD).value_of("key")
     ports = {"client_ports": "23001,23002,23003", "peer_ports": "23011,23012,23013"}
     first, second = send(key=key, **ports), send(key=key, **ports)
-    assert first.leads_to == second.leads_to != ""
+    assert first.redirect_url == second.redirect_url != ""
     assert Operation.objects.count() == 1
 
 
 def test_the_same_key_with_another_request_is_refused_at_the_top(send, root):
     key = root.get(ADD).value_of("key")
     send(key=key)
-    assert "idempotency key" in send(key=key, name="b").error_at_top
+    assert "idempotency key" in send(key=key, name="b").non_field_error
     assert Cluster.objects.count() == 1
 
 
@@ -190,5 +190,5 @@ def test_two_people_who_take_one_name_at_once_get_one_cluster(root, hosts):
         thread.join()
     assert sorted(page.status for page in pages) == [200, 302]
     loser = next(page for page in pages if page.status == 200)
-    assert loser.error_at_top or loser.error_at("name")
+    assert loser.non_field_error or loser.error_at("name")
     assert Cluster.objects.count() == Operation.objects.count() == 1

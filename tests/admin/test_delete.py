@@ -36,7 +36,7 @@ def test_the_typed_name_starts_the_end_and_leads_to_it(root, idle):
     cluster = idle()
     page = root.post(delete_url(cluster), **typed(cluster))
     operation = Operation.objects.get(kind="delete")
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
     assert (operation.actor_name, operation.via) == ("root", "admin")
     assert Cluster.objects.filter(pk=cluster.pk).exists()
 
@@ -76,7 +76,7 @@ def test_a_create_that_runs_is_cancelled_instead(root, ask):
     operation = ask()
     cluster = Cluster.objects.get()
     page = root.post(delete_url(cluster), **typed(cluster))
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
     operation.refresh_from_db()
     assert operation.cancel_actor == "root"
 

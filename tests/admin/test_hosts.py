@@ -96,7 +96,7 @@ def test_processes_of_this_machine_have_no_address(root, hosts):
 
 
 def test_an_engine_that_is_found_by_itself_may_stay_without_address(root, hosts):
-    assert root.post(change_url(hosts[1]), image_repository="mirror/etcd").leads_to
+    assert root.post(change_url(hosts[1]), image_repository="mirror/etcd").redirect_url
     hosts[1].refresh_from_db()
     assert hosts[1].image_repository == "mirror/etcd"
 
@@ -128,7 +128,7 @@ def test_nor_together_with_others(root, idle, hosts):
 
 def test_an_empty_host_goes_with_what_was_seen_of_it(root, hosts):
     page = root.post(delete_url(hosts[1]), post="yes")
-    assert page.leads_to == LIST
+    assert page.redirect_url == LIST
     assert not Host.objects.filter(name="docker").exists()
     assert not Observation.objects.filter(host=hosts[1].pk).exists()
 

@@ -37,4 +37,4 @@ def test_they_are_taken_of_each_chosen_cluster(root, idle):
     assert "Requested: snapshot of b." in page.text
     assert Operation.objects.filter(kind="snapshot").count() == 2
     page = root.act(CLUSTERS, "snapshot_schedule", first)
-    assert page.leads_to == "/clusters/a/snapshots/schedule/"
+    assert page.redirect_url == "/clusters/a/snapshots/schedule/"

@@ -56,7 +56,7 @@ def test_one_that_the_panel_runs_leads_to_its_operation(send):
         anonymous="on",
     )
     operation = Operation.objects.get()
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
     assert (operation.actor_name, operation.via) == ("root", "admin")
     cluster = Cluster.objects.get()
     assert (cluster.serves, cluster.network, cluster.store_volume) == (
@@ -73,13 +73,13 @@ def test_pressing_twice_makes_one(root, send):
     once = root.get(ADD).value_of("once")
     answers = {"name": "meet", "protocol": "v2", "host": "docker", "version": "3.5.36"}
     first, again = (root.post(ADD, once=once, **answers) for _ in "12")
-    assert first.leads_to == again.leads_to
+    assert first.redirect_url == again.redirect_url
     assert Store.objects.count() == 1
 
 
 def test_one_that_is_there_is_remembered_with_its_login(send, root):
     page = send(name="ours", protocol="v3", member_url=THEIRS, user="panel", **SECRETS)
-    assert page.leads_to == LIST
+    assert page.redirect_url == LIST
     store = Store.objects.get()
     assert (store.member_url, store.created_by.username) == (THEIRS, "root")
     assert store.access == StoreAccess(
@@ -175,7 +175,7 @@ def test_one_that_the_panel_runs_goes_once_its_name_is_typed(root, managed):
     assert refused.error_at("confirm").startswith("Type meet to confirm")
     page = root.post(delete_url(managed), confirm="meet", confirmed="yes")
     operation = Operation.objects.get(kind="delete")
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
     assert Store.objects.exists()
     assert LogEntry.objects.filter(action_flag=3).count() == 1
 
@@ -232,7 +232,7 @@ def test_the_form_of_a_cluster_says_where_members_meet(root, managed, hosts):
         discovery_store="meet",
         extra_members="1",
     )
-    assert page.leads_to, page.text
+    assert page.redirect_url, page.text
     cluster = Cluster.objects.get(name="a")
     assert cluster.ticket["store"] == "meet"
     assert [m.role for m in cluster.members.all()] == ["voter"] * 3 + ["proxy"]
@@ -250,7 +250,7 @@ def test_lists_of_discovery_are_parted_by_blanks_and_commas(root, hosts):
         discovery_dns="external",
         discovery_name_servers="10.0.0.1, 10.0.0.2",
     )
-    assert page.leads_to, page.text
+    assert page.redirect_url, page.text
     servers = Cluster.objects.get().ticket["name_servers"]
     assert servers == ["10.0.0.1", "10.0.0.2"]
 

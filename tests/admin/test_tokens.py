@@ -65,6 +65,6 @@ def test_a_user_goes_with_tokens_and_checks(root, hosts):
     root.post(ADD, user=ann.pk, name="ci", days=30)
     Check.objects.create(spec={"name": "a"}, actor=ann)
     page = root.post(reverse("admin:auth_user_delete", args=[ann.pk]), post="yes")
-    assert page.leads_to
+    assert page.redirect_url
     assert not get_user_model().objects.filter(username="ann").exists()
     assert not ApiToken.objects.exists()

@@ -73,7 +73,7 @@ def is_plain(answer, status):
 
 def size_kept(url):
     """What members would read in the store."""
-    seen = wiring.registry_of(Store.objects.get()).look(url.split("/v2/keys")[1])
+    seen = wiring.registry_of(Store.objects.get()).inspect(url.split("/v2/keys")[1])
     return seen.size
 
 

@@ -79,9 +79,9 @@ class Tab:
         self.page = self.context.new_page()
         self.complaints = []
         self.page.on("pageerror", lambda error: self.complaints.append(str(error)))
-        self.page.on("console", self._heard)
+        self.page.on("console", self._on_console_message)
 
-    def _heard(self, message):
+    def _on_console_message(self, message):
         if message.type == "error" and "Failed to load resource" not in message.text:
             self.complaints.append(message.text)
 

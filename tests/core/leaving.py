@@ -117,7 +117,7 @@ class Leaving:
         assert reading.problems == ()
         return reading.request
 
-    def goes_on_and_begins_anew(self):
+    def assert_resumes_and_rebootstraps(self):
         """Stopped, started by Compose on the same volumes; then from nothing."""
         self.etcdctl("put", "before", "leaving")
         self.write()

@@ -84,8 +84,8 @@ def test_without_a_quorum_its_members_come_first():
 
 
 def test_a_stranger_at_a_port_is_told_once():
-    taken = MemberNow(name="etcd1", status=UNREACHABLE, is_taken=True)
-    assert told([taken], concern(Code.STRANGER)) == (
+    taken = MemberNow(name="etcd1", status=UNREACHABLE, is_port_taken=True)
+    assert told([taken], concern(Code.FOREIGN_PROCESS)) == (
         "Another program answers at a member's port",
         "Stop that program",
     )

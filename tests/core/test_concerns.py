@@ -149,7 +149,7 @@ def test_another_etcd_at_a_port_is_no_member_and_nothing_of_it_is_used():
     found = heard(reports(SPEC, etcd1=stranger()))
     said = found.reports["etcd1"]
     assert (said.reachable, said.serves, said.members) == (False, False, ())
-    assert (said.instead, found.found_id) == ("etcd", 0)
+    assert (said.port_holder, found.found_id) == ("etcd", 0)
     (told_of,) = told(found.reports)
     port = SPEC.member("etcd1").client_port
     assert told_of.code == "stranger"
@@ -185,7 +185,7 @@ def test_with_a_login_the_member_s_own_id_tells_whose_it_is():
     own = report(SPEC, "etcd1", cluster_id=0, wants_login=True)
     assert heard({"etcd1": own}).reports["etcd1"].serves
     other = replace(own, member_id=9)
-    assert heard({"etcd1": other}).reports["etcd1"].instead == "etcd"
+    assert heard({"etcd1": other}).reports["etcd1"].port_holder == "etcd"
 
 
 def test_a_member_that_answers_at_two_ports_is_one_member():
@@ -202,6 +202,6 @@ def test_a_member_that_answers_at_two_ports_is_one_member():
     ],
 )
 def test_what_is_no_etcd_is_named_as_far_as_it_is_known(who, words):
-    there = MemberReport(endpoint=FIRST, reachable=False, instead=who)
+    there = MemberReport(endpoint=FIRST, reachable=False, port_holder=who)
     (found,) = told(reports(SPEC, etcd1=there))
     assert words in str(found.what)

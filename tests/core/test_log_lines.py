@@ -36,7 +36,7 @@ def test_every_line_of_etcd_has_a_time_a_level_and_a_message(path):
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_the_error_of_a_line_is_part_of_what_it_says(line):
     last = read(line)[-1]
-    assert (last.level, last.gravity, last.is_utc) == ("fatal", "error", True)
+    assert (last.level, last.severity, last.is_utc) == ("fatal", "error", True)
     assert last.message == (
         'discovery failed: couldn\'t find local name "z" in the initial cluster'
         " configuration"
@@ -45,11 +45,11 @@ def test_the_error_of_a_line_is_part_of_what_it_says(line):
 
 def test_the_old_format_tells_the_same():
     *_, last, warning = read("3.4-text")
-    assert (last.level, last.gravity) == ("fatal", "error")
+    assert (last.level, last.severity) == ("fatal", "error")
     assert last.message == (
         'etcdmain: couldn\'t find local name "z" in the initial cluster configuration'
     )
-    assert (warning.level, warning.gravity, warning.time) == ("warn", "warn", "")
+    assert (warning.level, warning.severity, warning.time) == ("warn", "warn", "")
 
 
 def test_other_fields_follow_and_are_cut_when_they_are_long():

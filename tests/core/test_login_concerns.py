@@ -21,7 +21,7 @@ def test_without_authentication_there_is_nothing_to_say():
 @pytest.mark.parametrize("is_let_in", [True, False])
 def test_a_panel_with_a_login_has_nothing_against_the_cluster(is_let_in):
     """Nor if a busy member has not answered it yet."""
-    found = told(wants_login=True, has_login=True, is_let_in=is_let_in)
+    found = told(wants_login=True, has_login=True, is_authenticated=is_let_in)
     assert found.code == "logged_in"
     judged = verdict(members_now(["started"] * 3, 3), (found,))
     assert (judged.state, judged.code) == ("healthy", "")

@@ -245,7 +245,7 @@ def test_a_repair_needs_neither_store_nor_token():
     kinds = {step.kind for step in plan}
     assert not kinds & {
         StepKind.CHECK_DISCOVERY,
-        StepKind.PREPARE_TICKET,
+        StepKind.PREPARE_DISCOVERY,
         StepKind.ATTACH_STORE,
         StepKind.AWAIT_REGISTRATION,
     }

@@ -151,7 +151,7 @@ def test_half_a_delete_is_finished_first():
     ("code", "words"),
     [
         (Code.OTHER_ID, "Accept the new cluster ID"),
-        (Code.DATA_ANEW, "Accept the data"),
+        (Code.DATA_RESET, "Accept the data"),
     ],
 )
 def test_what_a_person_may_have_meant_is_accepted(code, words):
@@ -178,7 +178,7 @@ def test_the_lines_that_mend_it_are_the_act(code, commands, offer, words):
 
 def test_where_etcd_wants_a_login_a_person_types_the_lines():
     lines = ("compact", "disarm")
-    seen = {"code": Code.NO_SPACE, "commands": lines, "is_shut_out": True}
+    seen = {"code": Code.NO_SPACE, "commands": lines, "lacks_credentials": True}
     found = act(STARTED, STARTED, STARTED, **seen)
     assert (found.offer, found.commands) == (Offer.TYPE, lines)
 
@@ -188,8 +188,8 @@ def test_a_stranger_is_found_by_its_port():
         STARTED,
         UNREACHABLE,
         STARTED,
-        code=Code.STRANGER,
-        causes={"etcd2": Code.STRANGER},
+        code=Code.FOREIGN_PROCESS,
+        causes={"etcd2": Code.FOREIGN_PROCESS},
     )
     assert str(found.words) == "Find out what uses port 23792"
     assert found.commands == ("sudo ss -ltnp 'sport = :23792'",)
@@ -211,7 +211,7 @@ def test_of_one_that_runs_without_its_files_a_snapshot_is_saved():
 
 
 def test_each_concern_that_makes_a_cluster_ill_has_an_act():
-    causes = {"etcd1": Code.STRANGER, "etcd2": "data_removed"}
+    causes = {"etcd1": Code.FOREIGN_PROCESS, "etcd2": "data_removed"}
     for code in set(Code) - {Code.AUTH_ON, Code.LOGGED_IN}:
         found = act(
             UNREACHABLE,

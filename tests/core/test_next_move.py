@@ -20,19 +20,19 @@ BROKEN = Failed(code="disk_full", why=say("The disk is full."))
 FIRST, TOUCHED, KEPT, RETRY = (
     {},
     {"touched": True},
-    {"touched": True, "keeps": True},
+    {"touched": True, "keep_on_failure": True},
     {"touched": True, "may_hold_data": True},
 )
 CANCELLED = {"cancelled_by": "ann"}
 DELETED = {"cancelled_by": "ann", "is_delete": True}
 BACK = {"touched": True, "ending": Ended.FAILED}
 TURNS = tuple(Turn(member=f"etcd{n}", first=n, last=n) for n in (1, 2))
-BETWEEN = {"touched": True, "course": Course(turns=TURNS, begun=2, done=2)}
-UNDER_WAY = {"touched": True, "course": Course(turns=TURNS, begun=2, done=1)}
+BETWEEN = {"touched": True, "progress": Course(turns=TURNS, begun=2, done=2)}
+UNDER_WAY = {"touched": True, "progress": Course(turns=TURNS, begun=2, done=1)}
 PAUSED = {"paused_by": "ann"}
 ONE_BACK = {"touched": True, "ending": Ended.PAUSED}
 ALONE = {"pauses_on_failure": True}
-TAKES_BACK = {"paused_by": "ann", "takes_back": True}
+TAKES_BACK = {"paused_by": "ann", "rolls_back_turn": True}
 _CANCELLED_UPGRADE = "back to failed", "succeeded", "back to cancelled"
 _ONE_BACK = "back to paused", "succeeded", "back to paused"
 

@@ -40,7 +40,7 @@ def test_a_number_is_good_from_its_lowest_to_its_highest(option):
 @pytest.mark.parametrize("option", WHOLE_NUMBERS, ids=lambda option: option.name)
 def test_a_number_is_wrong_outside_of_its_bounds_or_when_it_is_none(option):
     field = f"options.{option.name}: option_invalid"
-    lowest = min([option.low, *option.also])
+    lowest = min([option.low, *option.special_values])
     wrong = (lowest - 1, option.high + 1, str(option.low), 1.5, None, True, [1])
     for value in wrong:
         assert field in found(beside(option, value))

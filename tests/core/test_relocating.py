@@ -21,7 +21,13 @@ def asked(*away, hosts=(), spec=None, **given):
         for name, offer in OFFERS.items()
     }
     return Relocation(
-        **{"spec": spec, "away": away, "offers": offers, "hosts": hosts, **given}
+        **{
+            "spec": spec,
+            "unreachable": away,
+            "candidates": offers,
+            "hosts": hosts,
+            **given,
+        }
     )
 
 
@@ -46,7 +52,7 @@ def test_ports_stay_unless_somebody_has_them():
     assert relocated(question).member("etcd3").client_port == before.client_port
     leased = {before.client_port: "b"}
     taken = builders.offer("four", leased=leased)
-    question = replace(question, offers={**question.offers, "four": taken})
+    question = replace(question, candidates={**question.candidates, "four": taken})
     after = relocated(question).member("etcd3")
     assert after.client_port != before.client_port
     assert after.client_port not in leased

@@ -16,7 +16,7 @@ def plan():
     """What restarts etcd1 and etcd2, with steps before and after that are nobody's."""
     first, second, _third = builders.spec(size=3).members
     pull = Step(kind=StepKind.PULL_IMAGE, target="3.6.17", host=first.host, cause=CAUSE)
-    kept = Step(kind=StepKind.KEEP_VERSION, target="a", cause=CAUSE)
+    kept = Step(kind=StepKind.COMMIT_VERSION, target="a", cause=CAUSE)
     restart = (StepKind.STOP_MEMBER, StepKind.START_MEMBER)
     each = [on(member, kind, CAUSE) for member in (second, first) for kind in restart]
     return [pull, *each, kept]
@@ -49,8 +49,8 @@ def test_all_steps_of_a_member_are_its_turn(course):
 def test_between_two_turns_everybody_is_there(course, begun, done, is_between, turns):
     """The turn that is under way, the next one, and the one that began last."""
     now = course(begun, done)
-    found = (now.under_way, now.next, now.latest)
-    assert now.is_between == is_between
+    found = (now.active_turn, now.next, now.latest)
+    assert now.is_between_turns == is_between
     assert [turn and turn.member for turn in found] == turns
 
 
@@ -69,5 +69,5 @@ def test_a_member_with_the_name_of_the_cluster_is_told_from_it(plan):
 
 
 def test_how_far_it_is_counts_members(course):
-    told = OPERATIONS["restart"].how_far(course(3, 3))
+    told = OPERATIONS["restart"].describe_progress(course(3, 3))
     assert str(told) == "Restarted members: 1 of 2."

@@ -18,7 +18,9 @@ FULL = Concern(
     do=say("Make room."),
     commands=("etcdctl defrag",),
 )
-STRANGER = Concern(code=Code.STRANGER, what=say("Port 1 is taken."), do=say("Stop it."))
+STRANGER = Concern(
+    code=Code.FOREIGN_PROCESS, what=say("Port 1 is taken."), do=say("Stop it.")
+)
 RESTARTS = (
     "The panel restarts stopped members whose data is intact, at most three times in "
     "ten minutes."
@@ -156,7 +158,7 @@ def test_a_threat_and_a_member_that_is_down_are_both_told():
 
 
 def test_a_lost_quorum_comes_before_everything_but_says_who_has_a_port():
-    taken = [MemberNow(name="etcd1", status=UNREACHABLE, is_taken=True)]
+    taken = [MemberNow(name="etcd1", status=UNREACHABLE, is_port_taken=True)]
     judged = verdict(taken, (STRANGER,))
     assert (judged.state, judged.code) == ("no_quorum", "stranger")
     assert str(judged.what) == (

@@ -17,9 +17,9 @@ OTHERS = ()
 def plain_words():
     """Each alternative that is nothing but words."""
     for cause in ALL_CAUSES:
-        if "(" in cause.words.replace("(?:", ""):
+        if "(" in cause.regex.replace("(?:", ""):
             continue
-        for words in cause.words.split("|"):
+        for words in cause.regex.split("|"):
             if PLAIN.fullmatch(words) and words not in OTHERS:
                 yield pytest.param(words, id=f"{cause.code}: {words}")
 

@@ -61,7 +61,7 @@ def at(server):
 
 
 def look(server, zone=ZONE):
-    return Resolver((at(server),), PATIENCE).look(zone)[at(server)]
+    return Resolver((at(server),), PATIENCE).inspect(zone)[at(server)]
 
 
 def codes(zone, seen):
@@ -94,11 +94,11 @@ def test_the_order_of_an_answer_says_nothing():
 def test_nothing_is_kept_between_two_looks():
     with name_server("ex.test", RECORDS) as server:
         resolver = Resolver((at(server),), PATIENCE)
-        assert codes(ZONE, resolver.look(ZONE)) == ["pass zone_complete"]
+        assert codes(ZONE, resolver.inspect(ZONE)) == ["pass zone_complete"]
         server.records.remove(FIRST)
-        assert codes(ZONE, resolver.look(ZONE)) == ["block srv_missing"]
+        assert codes(ZONE, resolver.inspect(ZONE)) == ["block srv_missing"]
         server.records.append(FIRST)
-        assert codes(ZONE, resolver.look(ZONE)) == ["pass zone_complete"]
+        assert codes(ZONE, resolver.inspect(ZONE)) == ["pass zone_complete"]
 
 
 EXTRA = SrvRecord(name=FIRST.name, target="n9.ex.test", port=2380)
@@ -186,7 +186,7 @@ def test_an_empty_zone_is_no_error():
 
 def test_a_server_that_cuts_its_answers_short_is_asked_over_tcp():
     with name_server("ex.test", RECORDS) as server:
-        server.mood = Mood.TRUNCATED
+        server.behavior = Mood.TRUNCATED
         assert codes(ZONE, {"it": look(server)}) == ["pass zone_complete"]
         ways = {way for kind, _, way in server.asked if kind == "SRV"}
     assert ways == {"udp", "tcp"}
@@ -203,9 +203,9 @@ def test_the_longest_names_of_the_largest_cluster_are_read_whole():
 
 def test_a_silent_server_is_named():
     with name_server("ex.test", RECORDS) as server:
-        server.mood = Mood.SILENT
+        server.behavior = Mood.SILENT
         with pytest.raises(Unavailable) as caught:
-            Resolver((at(server),), IMPATIENT).look(ZONE)
+            Resolver((at(server),), IMPATIENT).inspect(ZONE)
         await_true(lambda: len(server.asked) == 2)  # a datagram may be lost
         assert server.count("SRV", FIRST.name) == 2
     assert caught.value.code == "dns_unreachable"
@@ -220,7 +220,7 @@ def test_a_silent_server_is_named():
 def test_a_port_where_nobody_listens_is_as_silent():
     server = f"{LOOPBACK}:{free_port()}"
     with pytest.raises(Unavailable) as caught:
-        Resolver((server,), IMPATIENT).look(ZONE)
+        Resolver((server,), IMPATIENT).inspect(ZONE)
     assert caught.value.code == "dns_unreachable"
     assert server in str(caught.value)
 
@@ -228,7 +228,7 @@ def test_a_port_where_nobody_listens_is_as_silent():
 @pytest.mark.parametrize("mood", [Mood.SERVFAIL, Mood.REFUSED])
 def test_a_server_that_will_not_serve_the_domain_is_named(mood):
     with name_server("ex.test", RECORDS) as server:
-        server.mood = mood
+        server.behavior = mood
         with pytest.raises(Unavailable) as caught:
             look(server)
     assert caught.value.code == "dns_failed"
@@ -246,7 +246,7 @@ def test_servers_are_asked_each_by_itself_and_their_differences_seen():
         name_server("ex.test", RECORDS) as newest,
         name_server("ex.test", RECORDS[1:]) as stale,
     ):
-        seen = Resolver((at(newest), at(stale)), PATIENCE).look(ZONE)
+        seen = Resolver((at(newest), at(stale)), PATIENCE).inspect(ZONE)
     assert list(seen) == [at(newest), at(stale)]
     assert codes(ZONE, seen) == [
         "block dns_disagree",
@@ -260,8 +260,8 @@ def test_a_silent_server_does_not_keep_back_what_others_say():
         name_server("ex.test", RECORDS) as silent,
         name_server("ex.test", RECORDS) as lively,
     ):
-        silent.mood = Mood.SILENT
-        seen = Resolver((at(silent), at(lively)), 3.0).look(ZONE)
+        silent.behavior = Mood.SILENT
+        seen = Resolver((at(silent), at(lively)), 3.0).inspect(ZONE)
     assert codes(ZONE, seen) == ["warn dns_unreachable", "pass zone_complete"]
 
 
@@ -269,7 +269,7 @@ def test_one_resolver_serves_many_threads():
     with name_server("ex.test", RECORDS) as server:
         resolver = Resolver((at(server),), 10.0)
         with ThreadPoolExecutor(8) as pool:
-            looks = list(pool.map(lambda _: resolver.look(ZONE), range(24)))
+            looks = list(pool.map(lambda _: resolver.inspect(ZONE), range(24)))
     assert all(seen == looks[0] for seen in looks)
     assert codes(ZONE, looks[0]) == ["pass zone_complete"]
 
@@ -280,7 +280,7 @@ def test_without_a_server_those_of_the_machine_are_asked():
         name_server("ex.test", RECORDS, also=(address, 53)) as server,
         resolver_of(address),
     ):
-        seen = Resolver((), PATIENCE).look(ZONE)
+        seen = Resolver((), PATIENCE).inspect(ZONE)
         assert server.asked
     assert list(seen) == [address]
     assert codes(ZONE, seen) == ["pass zone_complete"]
@@ -314,7 +314,7 @@ def answering(reply, port=0):
 def test_an_answer_that_is_none_is_told_as_one():
     said = b"HTTP/1.1 400 Bad Request\r\n\r\n"
     with answering(lambda _: said) as server, pytest.raises(Unavailable) as caught:
-        Resolver((server,), PATIENCE).look(ZONE)
+        Resolver((server,), PATIENCE).inspect(ZONE)
     assert caught.value.code == "dns_failed"
     assert str(caught.value).startswith(
         f"The name server {server} sent an invalid answer: "
@@ -328,7 +328,7 @@ def test_an_answer_to_another_question_is_not_taken():
         return dns.message.make_response(wrong).to_wire()
 
     with answering(other) as server, pytest.raises(Unavailable) as caught:
-        Resolver((server,), PATIENCE).look(ZONE)
+        Resolver((server,), PATIENCE).inspect(ZONE)
     assert caught.value.code == "dns_failed"
 
 
@@ -342,7 +342,7 @@ def test_a_server_that_hangs_up_over_tcp_gives_no_usable_answer():
         thread = threading.Thread(target=hang_up)
         thread.start()
         with answering(cut_short, port) as server, pytest.raises(Unavailable) as caught:
-            Resolver((server,), PATIENCE).look(ZONE)
+            Resolver((server,), PATIENCE).inspect(ZONE)
         thread.join(60)
     assert caught.value.code in {"dns_failed", "dns_unreachable"}
     assert str(caught.value).startswith(
@@ -358,7 +358,7 @@ def cut_short(wire):
 
 def test_a_server_without_tcp_is_told_when_it_needs_it():
     with answering(cut_short) as server, pytest.raises(Unavailable) as caught:
-        Resolver((server,), PATIENCE).look(ZONE)
+        Resolver((server,), PATIENCE).inspect(ZONE)
     assert caught.value.code == "dns_unreachable"
     assert str(caught.value.advice) == (
         "Check its address and that port 53 is open for UDP and TCP."
@@ -393,7 +393,7 @@ def test_an_old_server_that_knows_no_extensions_is_asked_in_its_own_way():
         return answer.to_wire()
 
     with answering(old) as server:
-        seen = Resolver((server,), PATIENCE).look(ZONE)
+        seen = Resolver((server,), PATIENCE).inspect(ZONE)
     assert codes(ZONE, seen) == ["pass zone_complete"]
 
 
@@ -408,7 +408,7 @@ def test_a_name_that_a_server_will_not_speak_of_is_told_apart_from_a_missing_one
         return answer.to_wire()
 
     with answering(partial) as server:
-        seen = Resolver((server,), PATIENCE).look(ZONE)
+        seen = Resolver((server,), PATIENCE).inspect(ZONE)
     assert codes(ZONE, seen) == ["block dns_failed"]
     assert seen[server].refused == {
         "_etcd-server-ssl._tcp.ex.test": "SERVFAIL",
@@ -427,7 +427,7 @@ def test_a_circle_of_aliases_leads_nowhere():
         return answer.to_wire()
 
     with answering(circle) as server:
-        seen = Resolver((server,), PATIENCE).look(ZONE)
+        seen = Resolver((server,), PATIENCE).inspect(ZONE)
     assert codes(ZONE, seen) == ["block address_missing"]
 
 
@@ -442,7 +442,7 @@ def test_a_flood_of_records_is_cut():
         return answer.to_wire()
 
     with answering(flood) as server:
-        seen = Resolver((server,), PATIENCE).look(ZONE)[server]
+        seen = Resolver((server,), PATIENCE).inspect(ZONE)[server]
     assert {len(addresses) for addresses in seen.addresses.values()} == {64}
 
 
@@ -476,7 +476,7 @@ def coredns(tmp_path, zone, text):
 )
 def test_the_files_of_the_panel_make_coredns_answer_as_planned(tmp_path, zone):
     with coredns(tmp_path, zone, zone_file(zone, 1, "10.213.7.2")) as server:
-        assert codes(zone, Resolver((server,), PATIENCE).look(zone)) == [
+        assert codes(zone, Resolver((server,), PATIENCE).inspect(zone)) == [
             "pass zone_complete"
         ]
 
@@ -493,7 +493,7 @@ def test_aliases_are_followed_to_their_address(tmp_path):
         "",
     ]
     with coredns(tmp_path, ZONE, "\n".join(lines)) as server:
-        seen = Resolver((server,), PATIENCE).look(ZONE)
+        seen = Resolver((server,), PATIENCE).inspect(ZONE)
     assert codes(ZONE, seen) == ["pass zone_complete"]
     assert seen[server].addresses["n1.ex.test"] == ("10.213.7.11",)
 
@@ -504,5 +504,5 @@ def test_a_name_server_that_is_a_name_of_the_zone_file_is_known(tmp_path):
         members=(ZoneMember(name="x", fqdn="ns.dns.ex.test", address="10.213.7.2"),),
     )
     with coredns(tmp_path, ZONE, zone_file(ZONE, 1, "10.213.7.2")) as server:
-        seen = Resolver((server,), PATIENCE).look(zone)[server]
+        seen = Resolver((server,), PATIENCE).inspect(zone)[server]
     assert seen.addresses["ns.dns.ex.test"] == ("10.213.7.2",)

@@ -50,7 +50,7 @@ def reason_of(caller, url):
 def test_an_answer_is_read_whole(caller):
     with raw_server(says(answer("hello", "201 Created"))) as server:
         found = caller.get(f"{server.url}/a?b=c")
-    assert (found.status, found.text, found.is_cut) == (201, "hello", False)
+    assert (found.status, found.text, found.is_truncated) == (201, "hello", False)
     assert server.asked[0].startswith(b"GET /a?b=c HTTP/1.1\r\n")
 
 
@@ -67,13 +67,13 @@ def test_a_form_is_sent_as_members_send_it(caller):
 def test_an_endless_body_is_cut(caller):
     with raw_server(pours(ENDLESS)) as server:
         found = caller.get(server.url)
-    assert (len(found.body), found.is_cut) == (LONGEST_ANSWER, True)
+    assert (len(found.body), found.is_truncated) == (LONGEST_ANSWER, True)
 
 
 def test_a_body_that_announces_gigabytes_is_cut(caller):
     head = b"HTTP/1.1 200 OK\r\nContent-Length: 9999999999\r\n\r\n"
     with raw_server(pours(head)) as server:
-        assert caller.get(server.url).is_cut
+        assert caller.get(server.url).is_truncated
 
 
 def test_a_body_that_claims_to_be_packed_is_never_unpacked(caller):
@@ -200,7 +200,7 @@ def test_nothing_is_taken_from_the_environment(monkeypatch, caller):
 def test_what_was_said_is_quoted_short_and_clean(caller):
     words = "a\x1b[31m\u202e" + "b" * 9000
     with raw_server(says(answer(words))) as server:
-        quoted = str(caller.get(server.url).as_said)
+        quoted = str(caller.get(server.url).summary)
     assert quoted.isprintable()
     assert quoted.startswith("it answered 200: a")
     assert len(quoted) <= MOST_QUOTED + len("it answered 200: ")
@@ -209,4 +209,4 @@ def test_what_was_said_is_quoted_short_and_clean(caller):
 def test_of_a_page_only_the_status_is_said(caller):
     reply = answer("<script>alert(1)</script>", "403 Forbidden", "text/html")
     with raw_server(says(reply)) as server:
-        assert str(caller.get(server.url).as_said) == "it answered 403"
+        assert str(caller.get(server.url).summary) == "it answered 403"

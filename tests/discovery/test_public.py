@@ -54,38 +54,38 @@ def test_a_service_that_is_well_tells_its_clock(panel):
 
 
 def test_each_token_is_new_and_has_its_size(real, panel):
-    urls = {panel.new(3) for _ in range(5)}
+    urls = {panel.create_token(3) for _ in range(5)}
     assert len(urls) == 5
     for url in urls:
         assert re.fullmatch(re.escape(real.url) + "/[0-9a-f]{32}", url)
-        assert panel.look(path_of(url)) == TokenSeen(size="3")
+        assert panel.inspect(path_of(url)) == TokenSeen(size="3")
 
 
 def test_a_token_that_was_made_by_hand_is_seen(real, panel):
-    assert panel.look(path_of(real.new(5))) == TokenSeen(size="5")
+    assert panel.inspect(path_of(real.new(5))) == TokenSeen(size="5")
 
 
 def test_a_token_that_nobody_made_is_none(panel):
-    assert panel.look(f"/{TOKEN}") is None
+    assert panel.inspect(f"/{TOKEN}") is None
 
 
 def test_an_address_may_end_with_a_slash(real):
     with PublicService(f"{real.url}/", PATIENCE) as panel:
-        assert panel.look(path_of(panel.new(1))) == TokenSeen(size="1")
+        assert panel.inspect(path_of(panel.create_token(1))) == TokenSeen(size="1")
 
 
 def test_members_are_seen_as_they_register(real, panel):
     with hand("3.6") as members:
-        url = panel.new(2)
+        url = panel.create_token(2)
         for name in ("hand1", "hand2"):
             members.start(name, *v2_flags(Ticket(url=url)))
             await_true(
                 lambda n=name: (
-                    n in [r.name for r in panel.look(path_of(url)).registrations]
+                    n in [r.name for r in panel.inspect(path_of(url)).registrations]
                 )
             )
         members.await_healthy()
-        seen = panel.look(path_of(url))
+        seen = panel.inspect(path_of(url))
     assert [(r.name, r.peer_urls) for r in seen.registrations] == [
         (member.name, (member.peer_url,)) for member in members.members
     ]
@@ -94,7 +94,9 @@ def test_members_are_seen_as_they_register(real, panel):
 def test_many_threads_use_one_service(panel):
     urls = []
     threads = [
-        threading.Thread(target=lambda: urls.extend(panel.new(3) for _ in range(5)))
+        threading.Thread(
+            target=lambda: urls.extend(panel.create_token(3) for _ in range(5))
+        )
         for _ in range(6)
     ]
     for thread in threads:
@@ -110,14 +112,14 @@ def test_a_service_whose_store_is_down_is_unavailable_in_every_way():
         public_service(store) as service,
         PublicService(service.url, PATIENCE) as panel,
     ):
-        path = path_of(panel.new(3))
+        path = path_of(panel.create_token(3))
         store.kill()
-        for ask in (panel.probe, lambda: panel.new(3)):
+        for ask in (panel.probe, lambda: panel.create_token(3)):
             refusal = refusal_of(ask)
             assert isinstance(refusal, Unavailable)
             assert refusal.code == "service_unavailable"
         # Debian's server panics here, and closes the connection.
-        assert refusal_of(lambda: panel.look(path)).code == "service_unreachable"
+        assert refusal_of(lambda: panel.inspect(path)).code == "service_unreachable"
 
 
 @pytest.mark.parametrize(
@@ -138,7 +140,7 @@ def test_a_service_whose_store_is_down_is_unavailable_in_every_way():
 def test_each_wrong_answer_has_a_code_of_its_own(kind, code):
     timeout = 3 if kind == Answer.SILENT else PATIENCE
     with fake_service(kind) as service, PublicService(service.url, timeout) as panel:
-        refusal = refusal_of(lambda: panel.new(3))
+        refusal = refusal_of(lambda: panel.create_token(3))
         assert refusal.code == code
         assert service.url in str(refusal)
         assert len(service.asked) == 1
@@ -181,7 +183,7 @@ def test_what_is_no_token_of_this_very_service_is_refused(body, code):
             upper=TOKEN.upper(),
         )
         server.handle = says(answer(text))
-        refusal = refusal_of(lambda: panel.new(3))
+        refusal = refusal_of(lambda: panel.create_token(3))
     assert refusal.code == code
     assert str(refusal).isprintable()
 
@@ -193,7 +195,7 @@ def test_a_token_with_a_line_end_after_it_is_one():
     ):
         url = f"{server.url}/{TOKEN}"
         server.handle = says(answer(f"{url}\n"))
-        assert panel.new(3) == url
+        assert panel.create_token(3) == url
 
 
 @pytest.mark.parametrize(
@@ -216,7 +218,7 @@ def test_a_status_tells_more_than_a_body(reply, code):
         raw_server(says(reply)) as server,
         PublicService(server.url, PATIENCE) as panel,
     ):
-        for ask in (panel.probe, lambda: panel.new(3)):
+        for ask in (panel.probe, lambda: panel.create_token(3)):
             assert refusal_of(ask).code == code
 
 
@@ -231,7 +233,7 @@ def test_a_service_that_is_not_well_says_so():
 def test_no_page_of_a_stranger_is_repeated():
     page = answer("<script>alert(1)</script>", kind="text/html")
     with raw_server(says(page)) as server, PublicService(server.url, PATIENCE) as panel:
-        for ask in (panel.probe, lambda: panel.new(3)):
+        for ask in (panel.probe, lambda: panel.create_token(3)):
             assert "script" not in str(refusal_of(ask))
 
 
@@ -243,7 +245,7 @@ def test_a_token_that_expired_is_none_where_the_service_says_so_with_400():
         connection.sendall(answer("OK") if well else unknown)
 
     with raw_server(handle) as server, PublicService(server.url, PATIENCE) as panel:
-        assert panel.look(f"/{TOKEN}") is None
+        assert panel.inspect(f"/{TOKEN}") is None
 
 
 def test_the_same_400_of_a_service_that_is_not_well_is_no_expiry():
@@ -252,7 +254,7 @@ def test_the_same_400_of_a_service_that_is_not_well_is_no_expiry():
         raw_server(says(reply)) as server,
         PublicService(server.url, PATIENCE) as panel,
     ):
-        assert refusal_of(lambda: panel.look(f"/{TOKEN}")).code == "service_refused"
+        assert refusal_of(lambda: panel.inspect(f"/{TOKEN}")).code == "service_refused"
 
 
 def test_a_look_that_finds_the_service_down_does_not_mistake_it_for_an_expiry():
@@ -260,7 +262,7 @@ def test_a_look_that_finds_the_service_down_does_not_mistake_it_for_an_expiry():
         fake_service(Answer.UNAVAILABLE) as service,
         PublicService(service.url, PATIENCE) as panel,
     ):
-        refusal = refusal_of(lambda: panel.look(f"/{TOKEN}"))
+        refusal = refusal_of(lambda: panel.inspect(f"/{TOKEN}"))
     assert refusal.code == "service_unavailable"
 
 
@@ -273,7 +275,7 @@ def test_a_path_that_is_no_token_is_never_asked(path):
         PublicService(server.url, PATIENCE) as panel,
         pytest.raises(ValueError, match="not the path"),
     ):
-        panel.look(path)
+        panel.inspect(path)
     assert server.connections == 0
 
 
@@ -282,7 +284,7 @@ def test_a_service_below_a_path_gives_tokens_below_it():
         url = f"{server.url}/discovery/{TOKEN}"
         server.handle = says(answer(url))
         with PublicService(f"{server.url}/discovery/", PATIENCE) as panel:
-            assert panel.new(3) == url
+            assert panel.create_token(3) == url
     assert server.asked[0].startswith(b"GET /discovery/new?size=3 ")
 
 
@@ -302,7 +304,7 @@ def test_an_endless_page_costs_a_bounded_read():
         raw_server(pours(head)) as server,
         PublicService(server.url, PATIENCE) as panel,
     ):
-        assert refusal_of(lambda: panel.new(3)).code == "service_not_discovery"
+        assert refusal_of(lambda: panel.create_token(3)).code == "service_not_discovery"
 
 
 @pytest.mark.parametrize("address", ["ftp://x", "http://0", "", "http://u@x", "x\n"])

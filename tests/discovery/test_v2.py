@@ -41,13 +41,13 @@ def test_a_store_tells_its_version_and_its_clock(store, panel):
 
 
 def test_a_token_that_nobody_made_is_none(panel):
-    assert panel.look(path_of("never-made")) is None
+    assert panel.inspect(path_of("never-made")) is None
 
 
 def test_a_size_that_was_written_is_what_the_store_holds(store, panel):
     panel.write_size(path_of("sized"), 3)
     assert store.size("sized") == "3"
-    assert panel.look(path_of("sized")) == TokenSeen(size="3")
+    assert panel.inspect(path_of("sized")) == TokenSeen(size="3")
 
 
 def test_the_same_size_may_be_written_again(store, panel):
@@ -87,14 +87,14 @@ def test_sizes_of_many_writers_are_one(store, panel):
 @pytest.mark.parametrize("size", ["0", "abc", "-1", " "])
 def test_a_size_that_is_none_is_shown_as_it_is(store, panel, size):
     token = store.new_token(size)
-    assert panel.look(path_of(token)) == TokenSeen(size=size)
+    assert panel.inspect(path_of(token)) == TokenSeen(size=size)
 
 
 def test_registrations_come_in_the_order_in_which_members_came(store, panel):
     token = store.new_token(3)
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
     store.register(token, "0a02", "a=http://10.0.0.1:2380,a=http://10.0.1.1:2380")
-    seen = panel.look(path_of(token))
+    seen = panel.inspect(path_of(token))
     assert seen.registrations == (
         Registration(member_id="ff01", name="b", peer_urls=("http://10.0.0.2:2380",)),
         Registration(
@@ -109,7 +109,7 @@ def test_registrations_come_in_the_order_in_which_members_came(store, panel):
 def test_members_without_a_size_are_seen(store, panel):
     token = store.new_token(None)
     store.register(token, "1", "a=http://10.0.0.1:2380")
-    seen = panel.look(path_of(token))
+    seen = panel.inspect(path_of(token))
     assert (seen.size, len(seen.registrations)) == (None, 1)
 
 
@@ -119,7 +119,7 @@ def test_members_without_a_size_are_seen(store, panel):
 def test_what_no_member_would_write_still_counts_as_registered(store, panel, value):
     token = store.new_token(3)
     store.register(token, "1", value)
-    (found,) = panel.look(path_of(token)).registrations
+    (found,) = panel.inspect(path_of(token)).registrations
     assert (found.member_id, found.peer_urls) == ("1", ())
     assert found.name == ""
 
@@ -127,17 +127,17 @@ def test_what_no_member_would_write_still_counts_as_registered(store, panel, val
 def test_any_prefix_of_a_token_will_do(store, panel):
     path = f"{V2_KEYS}/discovery/6c007a14875d53d9bf0ef5a6fc0257c817f0fb83"
     panel.write_size(path, 3)
-    assert panel.look(path) == TokenSeen(size="3")
-    panel.forget(path)
-    assert panel.look(path) is None
+    assert panel.inspect(path) == TokenSeen(size="3")
+    panel.delete_token(path)
+    assert panel.inspect(path) is None
 
 
 def test_a_token_is_forgotten_with_its_members_and_twice(store, panel):
     token = store.new_token(3)
     store.register(token, "1", "a=http://10.0.0.1:2380")
-    panel.forget(path_of(token))
-    panel.forget(path_of(token))
-    assert panel.look(path_of(token)) is None
+    panel.delete_token(path_of(token))
+    panel.delete_token(path_of(token))
+    assert panel.inspect(path_of(token)) is None
     assert store.registrations(token) == {}
 
 
@@ -158,10 +158,10 @@ def test_a_real_member_is_seen_as_it_registers(store, panel):
         for name in ("hand1", "hand2"):
             members.start(name, f"--discovery={url}", "--discovery-fallback=exit")
             await_true(
-                lambda n=name: n in [r.name for r in panel.look(path).registrations]
+                lambda n=name: n in [r.name for r in panel.inspect(path).registrations]
             )
         members.await_healthy()
-        seen = panel.look(path)
+        seen = panel.inspect(path)
     assert [r.name for r in seen.registrations] == ["hand1", "hand2"]
     assert [r.peer_urls for r in seen.registrations] == [
         (member.peer_url,) for member in members.members
@@ -173,7 +173,7 @@ def test_many_threads_use_one_store(store, panel):
     seen = []
     threads = [
         threading.Thread(
-            target=lambda: seen.extend(panel.look(path_of(token)) for _ in range(20))
+            target=lambda: seen.extend(panel.inspect(path_of(token)) for _ in range(20))
         )
         for _ in range(8)
     ]
@@ -187,7 +187,7 @@ def test_many_threads_use_one_store(store, panel):
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_an_etcd_without_the_v2_keys_is_told_by_its_version(line):
     with v3_store(line) as store, V2Store(store.url, PATIENCE) as panel:
-        for ask in (panel.probe, lambda: panel.look(path_of("t"))):
+        for ask in (panel.probe, lambda: panel.inspect(path_of("t"))):
             with pytest.raises(BackendError) as refusal:
                 ask()
             assert refusal.value.code == "store_without_v2"
@@ -206,10 +206,10 @@ def test_a_store_that_was_started_again_is_asked_over_a_new_connection():
         with pytest.raises(
             Unavailable, match="no program is listening there"
         ) as silence:
-            panel.look(path_of("lasting"))
+            panel.inspect(path_of("lasting"))
         assert silence.value.code == "store_unreachable"
         store.start()
-        assert panel.look(path_of("lasting")) == TokenSeen(size="3")
+        assert panel.inspect(path_of("lasting")) == TokenSeen(size="3")
 
 
 def test_a_frozen_store_is_unavailable():
@@ -220,9 +220,9 @@ def test_a_frozen_store_is_unavailable():
     ):
         store.freeze()
         with pytest.raises(Unavailable, match=r"within 0\.3 seconds"):
-            impatient.look(path_of("t"))
+            impatient.inspect(path_of("t"))
         store.thaw()
-        assert panel.look(path_of("t")) is None
+        assert panel.inspect(path_of("t")) is None
 
 
 def test_nobody_at_the_port_is_told_with_advice():
@@ -262,7 +262,7 @@ def test_a_store_that_lost_its_leader_is_unavailable_and_no_wrong_store():
     )
     with raw_server(says(reply)) as server, V2Store(server.url, PATIENCE) as panel:
         with pytest.raises(Unavailable, match="Raft Internal Error"):
-            panel.look(path_of("t"))
+            panel.inspect(path_of("t"))
         with pytest.raises(Unavailable):
             panel.write_size(path_of("t"), 3)
 
@@ -274,7 +274,7 @@ def test_a_gateway_that_fails_in_front_of_a_store_is_unavailable():
         V2Store(server.url, PATIENCE) as panel,
         pytest.raises(Unavailable, match="502: Bad Gateway"),
     ):
-        panel.look(path_of("t"))
+        panel.inspect(path_of("t"))
 
 
 def test_a_store_that_asks_for_a_login_refuses():
@@ -294,7 +294,7 @@ def test_a_store_that_asks_for_a_login_refuses():
 def test_connections_stay_open_between_looks():
     with raw_server(says(UNKNOWN)) as server, V2Store(server.url, PATIENCE) as panel:
         for _ in range(10):
-            assert panel.look(path_of("t")) is None
+            assert panel.inspect(path_of("t")) is None
     assert len(server.asked) == 20
     assert server.connections == 1
 
@@ -326,7 +326,7 @@ def test_a_silent_store_costs_its_time_and_no_more():
 )
 def test_a_path_that_leads_elsewhere_is_never_asked(path):
     with raw_server(says(UNKNOWN)) as server, V2Store(server.url, PATIENCE) as panel:
-        for ask in (panel.look, panel.forget):
+        for ask in (panel.inspect, panel.delete_token):
             with pytest.raises(ValueError, match="not the path"):
                 ask(path)
     assert server.asked == []

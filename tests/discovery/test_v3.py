@@ -65,7 +65,7 @@ def refusal_of(store, access=None, url=""):
         with pytest.raises(BackendError) as refusal:
             panel.probe()
         with pytest.raises(BackendError) as again:
-            panel.look("t")
+            panel.inspect("t")
     assert again.value.code == refusal.value.code
     assert (url or store.url) in str(refusal.value)
     assert refusal.value.advice
@@ -79,14 +79,14 @@ def test_a_store_tells_its_version_and_is_left_as_it_was(store, panel):
 
 
 def test_a_token_that_nobody_made_is_none(panel):
-    assert panel.look("never-made") is None
+    assert panel.inspect("never-made") is None
 
 
 def test_a_size_that_was_written_is_what_the_store_holds(store, panel):
     for _ in range(2):
         panel.write_size("sized", 3)
     assert store.keys(f"{REGISTRY}/sized") == {f"{REGISTRY}/sized/_config/size": "3"}
-    assert panel.look("sized") == TokenSeen(size="3")
+    assert panel.inspect("sized") == TokenSeen(size="3")
 
 
 def test_another_size_is_never_overwritten(store, panel):
@@ -120,7 +120,7 @@ def test_sizes_of_many_writers_are_one(store, panel):
 def test_a_size_that_is_none_is_shown_as_it_is(store, panel, size):
     token = store.new_token("0")
     store.etcdctl("put", f"{REGISTRY}/{token}/_config/size", "--", size)
-    assert panel.look(token) == TokenSeen(size=size)
+    assert panel.inspect(token) == TokenSeen(size=size)
 
 
 def test_registrations_come_in_the_order_in_which_members_came(store, panel):
@@ -128,7 +128,7 @@ def test_registrations_come_in_the_order_in_which_members_came(store, panel):
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
     store.register(token, "0a02", "a=http://10.0.0.1:2380,a=http://10.0.1.1:2380")
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
-    assert panel.look(token).registrations == (
+    assert panel.inspect(token).registrations == (
         Registration(member_id="ff01", name="b", peer_urls=("http://10.0.0.2:2380",)),
         Registration(
             member_id="0a02",
@@ -141,19 +141,19 @@ def test_registrations_come_in_the_order_in_which_members_came(store, panel):
 def test_members_without_a_size_are_seen(store, panel):
     token = store.new_token(None)
     store.register(token, "1", "a=http://10.0.0.1:2380")
-    assert panel.look(token).size is None
-    assert not panel.look(token).is_fresh
+    assert panel.inspect(token).size is None
+    assert not panel.inspect(token).is_fresh
 
 
 def test_a_note_under_a_token_is_no_member(store, panel):
     token = store.new_token(3)
     store.register(token, "0", "made by the night job")
-    assert panel.look(token) == TokenSeen(size="3")
+    assert panel.inspect(token) == TokenSeen(size="3")
     store.register(token, "1", "a=http://10.0.0.1:2380")
-    assert [found.name for found in panel.look(token).registrations] == ["a"]
+    assert [found.name for found in panel.inspect(token).registrations] == ["a"]
     unsized = store.new_token(None)
     store.register(unsized, "0", "made by the night job")
-    assert panel.look(unsized) is None
+    assert panel.inspect(unsized) is None
 
 
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
@@ -171,10 +171,10 @@ def test_a_token_is_forgotten_without_its_neighbours_and_twice(store, panel):
         panel.write_size(token, 3)
         store.register(token, "1", "a=http://10.0.0.1:2380")
     for _ in range(2):
-        panel.forget("near")
-    assert panel.look("near") is None
-    assert len(panel.look("near-by").registrations) == 1
-    assert len(panel.look("nearer").registrations) == 1
+        panel.delete_token("near")
+    assert panel.inspect("near") is None
+    assert len(panel.inspect("near-by").registrations) == 1
+    assert len(panel.inspect("nearer").registrations) == 1
 
 
 def test_one_registration_is_removed_and_twice(store, panel):
@@ -195,10 +195,10 @@ def test_real_members_are_seen_as_they_register(store, panel, line):
         for name in ("hand1", "hand2"):
             members.start(name, *v3_flags(ticket, store.access, {}))
             await_true(
-                lambda n=name: n in [r.name for r in panel.look(token).registrations]
+                lambda n=name: n in [r.name for r in panel.inspect(token).registrations]
             )
         members.await_healthy()
-        seen = panel.look(token)
+        seen = panel.inspect(token)
     assert [(r.name, r.peer_urls) for r in seen.registrations] == [
         (member.name, (member.peer_url,)) for member in members.members
     ]
@@ -209,7 +209,7 @@ def test_many_threads_use_one_store(store, panel):
     seen = []
     threads = [
         threading.Thread(
-            target=lambda: seen.extend(panel.look(token) for _ in range(20))
+            target=lambda: seen.extend(panel.inspect(token) for _ in range(20))
         )
         for _ in range(8)
     ]
@@ -224,7 +224,7 @@ def test_an_endpoint_that_is_down_is_passed_over(store):
     nobody = f"http://127.0.0.1:{free_port()}"
     with V3Store((nobody, store.url), timeout=PATIENCE) as panel:
         assert panel.probe().version == store.version
-        assert panel.look("passed-over") is None
+        assert panel.inspect("passed-over") is None
 
 
 @pytest.mark.parametrize("line", LINES)
@@ -237,12 +237,12 @@ def test_a_user_of_the_registry_may_do_everything(line):
         panel.write_size("t", 3)
         store.register("t", "1", "a=http://10.0.0.1:2380")
         panel.remove_registration("t", "1")
-        assert panel.look("t") == TokenSeen(size="3")
-        panel.forget("t")
+        assert panel.inspect("t") == TokenSeen(size="3")
+        panel.delete_token("t")
         # Its login is forgotten when it starts again.
         store.kill()
         store.start()
-        assert panel.look("t") is None
+        assert panel.inspect("t") is None
 
 
 def test_a_store_that_tells_its_version_only_to_administrators_is_a_store(
@@ -253,7 +253,7 @@ def test_a_store_that_tells_its_version_only_to_administrators_is_a_store(
     def refuse(panel, client):
         raise RpcRefusal("PERMISSION_DENIED", "etcdserver: permission denied")
 
-    monkeypatch.setattr(V3Store, "_ask_version", refuse)
+    monkeypatch.setattr(V3Store, "_get_version", refuse)
     with V3Store((locked.url,), locked.access, PATIENCE) as panel:
         assert panel.probe() == StoreSeen()
     refusal = refusal_of(locked, StoreAccess(user="poor", password="poor"))
@@ -288,7 +288,7 @@ def test_a_user_who_may_only_read_is_no_user_of_a_registry(locked):
     locked.etcdctl("user", "grant-role", "reader", "reader")
     access = StoreAccess(user="reader", password="reader")
     with V3Store((locked.url,), access, PATIENCE) as panel:
-        assert panel.look("t") is None
+        assert panel.inspect("t") is None
         with pytest.raises(BackendError) as refusal:
             panel.probe()
         assert refusal.value.code == "store_permission"
@@ -306,7 +306,7 @@ def test_a_store_with_tls_is_trusted_by_its_authority(line):
         for access in (store.access, StoreAccess(skip_verify=True)):
             with V3Store((store.url,), access, PATIENCE) as panel:
                 panel.write_size("t", 3)
-                assert panel.look("t") == TokenSeen(size="3")
+                assert panel.inspect("t") == TokenSeen(size="3")
 
 
 def test_without_an_authority_the_machine_is_asked_whom_it_trusts(secure, monkeypatch):
@@ -340,7 +340,7 @@ def test_a_store_that_asks_who_its_clients_are(mutual):
         panel.write_size("t", 3)
     skipping = replace(mutual.access, ca="", skip_verify=True)
     with V3Store((mutual.url,), skipping, PATIENCE) as panel:
-        assert panel.look("t") == TokenSeen(size="3")
+        assert panel.inspect("t") == TokenSeen(size="3")
     refusal = refusal_of(mutual, replace(mutual.access, cert="", key=""))
     assert refusal.code == "store_certificate"
     assert "require a client certificate" in str(refusal)
@@ -375,7 +375,7 @@ def test_https_where_the_store_speaks_http_names_both(store, access):
 
 def nobody_listens(panel):
     with pytest.raises(Unavailable) as silence:
-        panel.look("lasting")
+        panel.inspect("lasting")
     return "no program is listening" in str(silence.value)
 
 
@@ -387,10 +387,10 @@ def test_a_store_that_was_started_again_answers_at_once():
         await_true(lambda: nobody_listens(panel))
         for _ in range(20):
             with pytest.raises(Unavailable, match="no program is listening") as silence:
-                panel.look("lasting")
+                panel.inspect("lasting")
         assert silence.value.code == "store_unreachable"
         store.start()
-        assert panel.look("lasting") == TokenSeen(size="3")
+        assert panel.inspect("lasting") == TokenSeen(size="3")
 
 
 def test_a_frozen_store_is_unavailable():
@@ -401,9 +401,9 @@ def test_a_frozen_store_is_unavailable():
     ):
         store.program.freeze()
         with pytest.raises(Unavailable, match="no answer in time"):
-            impatient.look("t")
+            impatient.inspect("t")
         store.program.thaw()
-        assert panel.look("t") is None
+        assert panel.inspect("t") is None
 
 
 @pytest.mark.parametrize("status", ["200 OK", "400 Bad Request"])
@@ -430,7 +430,7 @@ def test_silence_is_unavailable():
     "token", ["", "a/b", "../x", ".", "a b", "a\n", "é", "a" * 256]
 )
 def test_a_token_that_leads_elsewhere_is_never_asked(store, panel, token):
-    for ask in (panel.look, panel.forget):
+    for ask in (panel.inspect, panel.delete_token):
         with pytest.raises(ValueError, match="not a token"):
             ask(token)
 

@@ -167,7 +167,7 @@ class Engine(Releases):
     def create_instance(self, launch: dict[str, Any]) -> None:
         if launch["name"] in self.instances:
             raise taken(launch["name"])
-        self.check_place(launch)
+        self.check_image_and_network(launch)
         labels = {**launch["own_labels"], **launch["labels"]}
         self.volumes.setdefault(launch["volume"], Volume(launch["volume"], labels))
         address, is_peer = launch["bind_address"], launch["publish_peer"]

@@ -49,7 +49,7 @@ class Meeting(Services):
 
     def registry_look(self, path: str) -> dict[str, Any] | None:
         self._check_store()
-        return self.registry.look(path)
+        return self.registry.inspect(path)
 
     def registry_write_size(self, path: str, size: str) -> None:
         self._check_store()
@@ -61,11 +61,11 @@ class Meeting(Services):
 
     def registry_forget(self, path: str) -> None:
         self._check_store()
-        self.registry.forget(path)
+        self.registry.delete_token(path)
 
     def registry_new(self, size: int) -> str:
         self._check_store()
-        return self.registry.new(size)
+        return self.registry.create_token(size)
 
     def _check_store(self) -> None:
         if self.registry.stopped:

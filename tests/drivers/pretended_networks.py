@@ -131,7 +131,7 @@ class Networks:
         if name not in self.networks:
             raise RefusalError("network_missing", f"network {name} not found")
 
-    def check_place(self, asked: dict[str, Any]) -> None:
+    def check_image_and_network(self, asked: dict[str, Any]) -> None:
         """The image and the network of what is to be made."""
         self.check_network(asked["network"])
         seen = [self.find_image(reference) for reference in self.images]

@@ -28,7 +28,7 @@ class Registry:
     def token(self, path: str) -> Token | None:
         return self.tokens.get(path_of(path))
 
-    def look(self, path: str) -> dict[str, Any] | None:
+    def inspect(self, path: str) -> dict[str, Any] | None:
         found = self.token(path)
         if found is None:
             return None
@@ -44,10 +44,10 @@ class Registry:
     def write_size(self, path: str, size: str) -> None:
         self.tokens.setdefault(path_of(path), Token()).size = size
 
-    def forget(self, path: str) -> None:
+    def delete_token(self, path: str) -> None:
         self.tokens.pop(path_of(path), None)
 
-    def new(self, size: int) -> str:
+    def create_token(self, size: int) -> str:
         """As the public service answers: a path of 32 hexadecimal digits."""
         path = f"/{secrets.token_hex(16)}"
         self.write_size(path, str(size))

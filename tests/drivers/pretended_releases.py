@@ -20,26 +20,26 @@ class Releases(Membership):
         self.agree(data)
         return {
             "server": instance.version,
-            "cluster": f"{data.works_as}.0",
-            "storage": f"{data.makes_room_for or data.works_as}.0",
+            "cluster": f"{data.cluster_version}.0",
+            "storage": f"{data.downgrade_target or data.cluster_version}.0",
         }
 
     def member_downgrade(self, line: str, endpoint: str) -> None:
         """To no line: nobody makes room any more."""
         _, data = self._one(endpoint)
         self.agree(data)
-        major, minor = map(int, data.works_as.split("."))
+        major, minor = map(int, data.cluster_version.split("."))
         if line and line != f"{major}.{minor - 1}":
             raise RefusalError(
                 "maintenance_refused", "invalid downgrade target version"
             )
         for one in self._all_data(data):
-            one.makes_room_for = line
+            one.downgrade_target = line
         self.agree(data)
 
     def too_old(self, instance: Instance, data: Data) -> str | None:
         """Why a release may not start with this data."""
-        mine, works_as = line_of(instance.version), data.works_as
+        mine, works_as = line_of(instance.version), data.cluster_version
         return TOO_OLD if works_as and mine < works_as else None
 
     def _one(self, endpoint: str) -> tuple[Instance, Data]:
@@ -55,8 +55,8 @@ class Releases(Membership):
         if len(there) < len(data.initial):
             return
         oldest = min(line_of(instance.version) for instance in there)
-        if data.makes_room_for == oldest:
+        if data.downgrade_target == oldest:
             for one in self._all_data(data):
-                one.makes_room_for = ""
+                one.downgrade_target = ""
         for one in self._all_data(data):
-            one.works_as = data.makes_room_for or oldest
+            one.cluster_version = data.downgrade_target or oldest

@@ -20,7 +20,7 @@ class Services(Networks):
     def create_service(self, service: dict[str, Any]) -> None:
         if service["name"] in self.instances:
             raise taken(service["name"])
-        self.check_place(service)
+        self.check_image_and_network(service)
         self._next_port += 1
         self.instances[service["name"]] = Instance(
             id=secrets.token_hex(32),

@@ -28,8 +28,8 @@ class Data:
     alarms: list[str] = field(default_factory=list)
     db_size: int = 0  # beyond what is in use
     alarmed: list[int] = field(default_factory=list)  # IDs, also of who has left
-    works_as: str = ""  # the line by which all members work together
-    makes_room_for: str = ""  # the line below, while a downgrade is under way
+    cluster_version: str = ""  # the line by which all members work together
+    downgrade_target: str = ""  # the line below, while a downgrade is under way
     other_hash: int = 0  # of one whose data differ
     leader: int = 0  # who was told to lead, as long as it can
     users: dict[str, str] = field(default_factory=dict)  # with any, it wants a login

@@ -133,7 +133,9 @@ def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_p
     position = site.driver.wal_position(asked)
     assert position.term > 1
     with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
-        assert (rescued.told or read_contents(rescued.database)).revision == revision
+        assert (
+            rescued.contents or read_contents(rescued.database)
+        ).revision == revision
     assert site.driver.wal_position(asked) == position
     volumes = site.driver.find_volumes(INSTALLATION)
     mine = [seen for seen in volumes if seen.belongs_to(INSTALLATION, spec.name)]

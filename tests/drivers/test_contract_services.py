@@ -72,7 +72,7 @@ def test_a_name_server_answers_from_the_files_it_was_started_with(chosen, servic
 def ask(site, server):
     """What a name server says; nothing while it does not answer yet."""
     with suppress(BackendError):
-        return site.place.resolver(server).look(zone_of(site))[server]
+        return site.place.resolver(server).inspect(zone_of(site))[server]
 
 
 def test_starting_a_service_twice_leaves_one_that_runs_since_the_same_time(

@@ -282,10 +282,10 @@ def test_a_broken_login_file_is_a_reason_and_no_crash(world, tmp_path, monkeypat
 
 
 def test_each_process_dials_for_itself(world, monkeypatch):
-    first = world.driver._engine.dial().client
-    assert world.driver._engine.dial().client is first
+    first = world.driver._engine.connect().client
+    assert world.driver._engine.connect().client is first
     monkeypatch.setattr("os.getpid", lambda: 1)
-    second = world.driver._engine.dial().client
+    second = world.driver._engine.connect().client
     assert second is not first
     first.close()
 

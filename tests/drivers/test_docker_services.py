@@ -169,8 +169,8 @@ def test_ports_of_a_distant_engine_are_out_of_reach(world, service, monkeypatch)
     started(world, service)
     with docker_driver_of(world) as driver:
         driver.facts()
-        dialled = replace(driver._engine.dial(), is_local=False)
-        monkeypatch.setattr(driver._engine, "_dialled", dialled)
+        dialled = replace(driver._engine.connect(), is_local=False)
+        monkeypatch.setattr(driver._engine, "_connected", dialled)
         assert driver.published_udp(service.name, 53) == ""
 
 
@@ -188,7 +188,7 @@ def test_a_name_server_that_was_stopped_answers_again_once_it_is_started(
 
     def look():
         try:
-            return Resolver((server,), 2.0).look(zone)[server]
+            return Resolver((server,), 2.0).inspect(zone)[server]
         except BackendError:
             return None
 

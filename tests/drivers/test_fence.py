@@ -35,7 +35,7 @@ def test_a_remover_that_is_too_late_takes_nothing_away(folders):
     folders.create("a", {"labels": {}}, "data")
     with fenced(gone), pytest.raises(GoneError):
         folders.remove("a")
-    assert folders.card("a") == {"labels": {}}
+    assert folders.read_metadata("a") == {"labels": {}}
     folders.remove("a")
     assert left(folders) == []
 

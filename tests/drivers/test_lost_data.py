@@ -62,7 +62,7 @@ def test_a_folder_that_was_emptied_holds_no_data(written, inside):
     driver, folder = written
     shutil.rmtree(folder / inside)
     seen = driver.find_volume(VOLUME)
-    assert (seen.holds_data, str(seen.refusal)) == (False, "")
+    assert (seen.holds_data, str(seen.read_error)) == (False, "")
     assert seen.labels == {"whose": "ours"}
 
 
@@ -74,10 +74,10 @@ def test_a_folder_that_can_not_be_read_is_not_said_to_be_gone(written, inside):
     seen = driver.find_volume(VOLUME)
     (folder / inside).chmod(mode)
     assert seen.holds_data is None
-    assert "cannot be read" in str(seen.refusal)
-    assert "Permission denied" in str(seen.refusal)
-    assert f"chown -R {'nobody' if os.getuid() == 0 else ''}" in str(seen.cure)
-    assert str(folder) in str(seen.cure)
+    assert "cannot be read" in str(seen.read_error)
+    assert "Permission denied" in str(seen.read_error)
+    assert f"chown -R {'nobody' if os.getuid() == 0 else ''}" in str(seen.advice)
+    assert str(folder) in str(seen.advice)
 
 
 @pytest.fixture(params=["old", "new"])
@@ -89,7 +89,7 @@ def contained(request):
         site.make_network()
         (member,) = site.spec.members
         known = site.make(member)
-        with site.driver._engine.asking() as client:
+        with site.driver._engine.use_client() as client:
             volume = client.inspect_volume(site.spec.volume(member))
         yield site, known, Path(volume["Mountpoint"])
         site.clear()

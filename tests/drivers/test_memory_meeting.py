@@ -95,11 +95,11 @@ def test_members_register_and_form_when_they_are_as_many_as_the_size(
     registry.write_size("one", 3)
     token = way.partition("=")[2]
     ends = [run(name, way) for name in ("a", "b")]
-    assert [r.name for r in registry.look("one").registrations] == ["a", "b"]
+    assert [r.name for r in registry.inspect("one").registrations] == ["a", "b"]
     assert not any(etcd.probe(end, 1).reachable for end in ends)
     assert "waiting for" in last(driver, "a")["msg"]
     ends.append(run("c", way))
-    seen = registry.look("one")
+    seen = registry.inspect("one")
     predicted = [member_id([f"http://{name}:2380"], token) for name in "abc"]
     assert [r.member_id for r in seen.registrations] == list(map(as_hex, predicted))
     assert seen.registrations[0].peer_urls == ("http://a:2380",)
@@ -111,10 +111,10 @@ def test_members_register_and_form_when_they_are_as_many_as_the_size(
 def test_a_token_is_known_by_its_url_its_path_and_itself(registry):
     registry.write_size("one", 1)
     for path in (V2, "/v2/keys/_etcd/registry/one", "/_etcd/registry/one", "one"):
-        assert registry.look(path).size == "1"
-    assert registry.look("another") is None
-    registry.forget(V2)
-    assert registry.look("one") is None
+        assert registry.inspect(path).size == "1"
+    assert registry.inspect("another") is None
+    registry.delete_token(V2)
+    assert registry.inspect("one") is None
 
 
 def test_another_size_is_never_overwritten(registry):
@@ -123,16 +123,16 @@ def test_another_size_is_never_overwritten(registry):
     with pytest.raises(BackendError) as refusal:
         registry.write_size("one", 5)
     assert refusal.value.code == "token_has_other_size"
-    assert registry.look("one").size == "3"
+    assert registry.inspect("one").size == "3"
 
 
 def test_the_public_service_gives_a_url_of_its_own(world):
     service = MemoryRegistry(world.socket, "https://discovery.example")
-    url = service.new(3)
+    url = service.create_token(3)
     assert url.startswith("https://discovery.example/")
     assert len(url.rpartition("/")[2]) == 32
-    assert service.look(url).size == "3"
-    assert service.look(url).is_fresh
+    assert service.inspect(url).size == "3"
+    assert service.inspect(url).is_fresh
 
 
 @pytest.mark.parametrize("way", [f"--discovery={V2}", V3])
@@ -186,7 +186,7 @@ def test_while_the_store_is_away_members_wait_and_looks_are_refused(
     registry.write_size("one", 1)
     world.stop_registry()
     end = run("a", f"--discovery={V2}")
-    for call in (registry.probe, lambda: registry.look("one")):
+    for call in (registry.probe, lambda: registry.inspect("one")):
         with pytest.raises(Unavailable) as refusal:
             call()
         assert refusal.value.code == "store_unreachable"
@@ -201,7 +201,7 @@ def test_a_registration_can_be_held(etcd, world, registry, run):
     registry.write_size("one", 1)
     world.hold_registration("c1-a")
     end = run("a", V3)
-    assert registry.look("one").is_fresh
+    assert registry.inspect("one").is_fresh
     assert not etcd.probe(end, 1).reachable
     world.let_register("c1-a")
     assert etcd.probe(end, 1).serves
@@ -241,7 +241,7 @@ def test_an_extra_member_is_a_proxy_without_data(etcd, registry, run):
     assert etcd.probe_proxy(extra, 1) is True
     assert etcd.probe_proxy(first, 1) is False
     assert not etcd.probe(extra, 1).reachable
-    assert [r.name for r in registry.look("one").registrations] == ["a"]
+    assert [r.name for r in registry.inspect("one").registrations] == ["a"]
 
 
 def zone():
@@ -305,7 +305,7 @@ def test_without_a_name_server_or_a_record_a_member_ends(driver, world, run):
 def test_a_name_server_is_asked_while_it_runs(driver, world):
     name_server(driver)
     server = driver.published_udp("c1-dns", 53)
-    seen = MemoryResolver(world.socket, (server, "10.0.0.53")).look(zone())
+    seen = MemoryResolver(world.socket, (server, "10.0.0.53")).inspect(zone())
     assert seen[server].addresses == {
         "a.ex.test": ("10.9.0.11",),
         "b.ex.test": ("10.9.0.12",),
@@ -315,7 +315,7 @@ def test_a_name_server_is_asked_while_it_runs(driver, world):
     assert seen["10.0.0.53"].code == "dns_unreachable"
     driver.remove_instance(driver.find_instance("c1-dns").id)
     with pytest.raises(Unavailable):
-        MemoryResolver(world.socket, (server,)).look(zone())
+        MemoryResolver(world.socket, (server,)).inspect(zone())
 
 
 def test_a_fixed_address_is_had_by_one_and_within_the_subnet(driver, run):

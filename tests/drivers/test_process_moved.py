@@ -176,12 +176,12 @@ def test_a_member_of_a_moved_home_is_still_the_one_that_was_planned(
 ):
     alone.driver.create_volume(alone.spec.volume(member), alone.labels)
     step = CreateMember()
-    step.act(creating(alone, member), None)
+    step.apply(creating(alone, member), None)
     shutil.move(alone.place.folder, elsewhere.place.folder)
     job = creating(elsewhere, member)
-    assert isinstance(step.judge(job, step.look(job)), Done)
+    assert isinstance(step.evaluate(job, step.observe(job)), Done)
     other = creating(elsewhere, member, options={"heartbeat_interval": 77})
-    assert step.judge(other, step.look(other)) is None
+    assert step.evaluate(other, step.observe(other)) is None
 
 
 def creating(site, member, **changes):
@@ -189,16 +189,16 @@ def creating(site, member, **changes):
     return Job(
         spec=replace(site.spec, **changes),
         step=on(member, StepKind.CREATE_MEMBER, NOTHING),
-        tools=Tools(
+        backends=Tools(
             drivers={member.host: site.driver},
             etcd=lambda _: site.etcd,
             discovery=StaticDiscovery(),
-            meeting=None,
+            discovery_context=None,
             installation=site.installation,
             facts={},
             repositories={},
             bootstrap_limit=timedelta(0),
-            shelf=None,
+            catalog=None,
         ),
         operation="op-1",
         fence=1,

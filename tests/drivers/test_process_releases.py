@@ -366,7 +366,7 @@ def test_what_is_wanted_while_it_is_removed_stays(old, monkeypatch):
     is_in_use = releases._is_in_use
 
     def wanted_just_now(name):
-        releases.use(Version.parse(name))
+        releases.mark_used(Version.parse(name))
         return is_in_use(name)
 
     monkeypatch.setattr(releases, "_is_in_use", wanted_just_now)

@@ -37,7 +37,7 @@ from tests.engine.conftest import ASKER
 
 BY_REGISTRY = {
     StepKind.CHECK_DISCOVERY,
-    StepKind.PREPARE_TICKET,
+    StepKind.PREPARE_DISCOVERY,
     StepKind.ATTACH_STORE,
     StepKind.AWAIT_REGISTRATION,
     StepKind.START_PROXY,
@@ -61,22 +61,22 @@ BY_CHANGE = {
     StepKind.HAND_OVER: "remove",
     StepKind.UNSET_RESTART_POLICY: "remove",
     StepKind.FORGET_MEMBER: "remove",
-    StepKind.REMOVE_STRANGER: "align",
+    StepKind.REMOVE_UNKNOWN_MEMBER: "align",
     StepKind.TAKE_SNAPSHOT: "snapshot",
-    StepKind.PROVE_SNAPSHOT: "prove",
+    StepKind.VERIFY_SNAPSHOT: "prove",
     StepKind.PREPARE_RESTORE: "restore",
-    StepKind.SAVE_EARLIER_DATA: "undo",
+    StepKind.SAVE_PREVIOUS_DATA: "undo",
     StepKind.SAVE_RUNNING_DATA: "recover",
-    StepKind.RESCUE_DATA: "recover",
+    StepKind.TAKE_OFFLINE_SNAPSHOT: "recover",
     StepKind.RESTORE_DATA: "restore",
-    StepKind.KEEP_DATA: "restore",
+    StepKind.COMMIT_DATA: "restore",
     StepKind.COMPACT: "free_space",
     StepKind.DEFRAGMENT: "free_space",
     StepKind.CLEAR_ALARMS: "free_space",
     StepKind.VERIFY_WRITES: "free_space",
-    StepKind.KEEP_OPTIONS: "configure",
+    StepKind.COMMIT_OPTIONS: "configure",
     StepKind.COPY_FIRST: "upgrade",
-    StepKind.KEEP_VERSION: "upgrade",
+    StepKind.COMMIT_VERSION: "upgrade",
     StepKind.PREPARE_DOWNGRADE: "downgrade",
     StepKind.STOP_MEMBER: "stop",
     StepKind.MOVE_LEADER: "lead",
@@ -98,9 +98,9 @@ LOOKS_ONLY = {
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
     StepKind.FORGET_MEMBER,
-    StepKind.KEEP_OPTIONS,
-    StepKind.KEEP_VERSION,
-    StepKind.KEEP_DATA,
+    StepKind.COMMIT_OPTIONS,
+    StepKind.COMMIT_VERSION,
+    StepKind.COMMIT_DATA,
     StepKind.AWAIT_DNS,
     StepKind.AWAIT_REGISTRATION,
     StepKind.AWAIT_PROXY,
@@ -111,13 +111,13 @@ LOOKS_ONLY = {
 COPIES = {
     StepKind.VERIFY_WRITES,
     StepKind.PREPARE_RESTORE,
-    StepKind.SAVE_EARLIER_DATA,
+    StepKind.SAVE_PREVIOUS_DATA,
     StepKind.SAVE_RUNNING_DATA,
     StepKind.PULL_IMAGE,
     StepKind.TAKE_SNAPSHOT,
     StepKind.COPY_FIRST,
-    StepKind.RESCUE_DATA,
-    StepKind.PROVE_SNAPSHOT,
+    StepKind.TAKE_OFFLINE_SNAPSHOT,
+    StepKind.VERIFY_SNAPSHOT,
 }
 # What was asked is done by then, and a retry would be refused, or do it once more.
 NOTHING_LEFT = {
@@ -125,12 +125,12 @@ NOTHING_LEFT = {
     (StepKind.TAKE_SNAPSHOT, "after_record"),
     (StepKind.STOP_MEMBER, "after_record"),
     (StepKind.FORGET_MEMBER, "after_record"),
-    (StepKind.KEEP_OPTIONS, "after_record"),
-    (StepKind.KEEP_VERSION, "after_record"),
+    (StepKind.COMMIT_OPTIONS, "after_record"),
+    (StepKind.COMMIT_VERSION, "after_record"),
     # By then all members serve the restored data.
-    (StepKind.KEEP_DATA, "before_intent"),
-    (StepKind.KEEP_DATA, "after_intent"),
-    (StepKind.KEEP_DATA, "after_record"),
+    (StepKind.COMMIT_DATA, "before_intent"),
+    (StepKind.COMMIT_DATA, "after_intent"),
+    (StepKind.COMMIT_DATA, "after_record"),
 }
 # Until all members are written down as they are, a retry makes each anew once more; and
 # it begins with a copy of its own.
@@ -139,11 +139,11 @@ MADE_ANEW = {
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
     StepKind.RESTORE_DATA,
-    StepKind.KEEP_OPTIONS,
-    StepKind.KEEP_VERSION,
+    StepKind.COMMIT_OPTIONS,
+    StepKind.COMMIT_VERSION,
     StepKind.COPY_FIRST,
     StepKind.PREPARE_DOWNGRADE,
-    StepKind.RESCUE_DATA,
+    StepKind.TAKE_OFFLINE_SNAPSHOT,
 }
 OLD, NEWER, NEWEST = "3.4.45", "3.5.36", "3.6.17"
 IMAGES = [f"quay.io/coreos/etcd:v{version}" for version in (OLD, NEWER, NEWEST)]
@@ -211,14 +211,14 @@ class Runs:
         operation = self.begin()
         name = operation.cluster_name
         before = len(self.world.calls())
-        with self._noted() as steps:
+        with self._record_step_calls() as steps:
             assert self.finish(operation).state == "succeeded"
         done = effects(self.world.calls()[before:], name)
         assert max(done.values(), default=1) == 1
         return name, steps, done, self.things_of(name)
 
     @contextmanager
-    def _noted(self):
+    def _record_step_calls(self):
         """One call after another, so that the log tells which step made it."""
         one_by_one, original = threading.Lock(), execute._act
         steps = defaultdict(list)
@@ -250,10 +250,10 @@ class Runs:
 
     def _begin(self):
         if STRANGER not in self.world.things()["networks"]:
-            self._furnish()
+            self._prepare_world()
         self._ask_for(f"run{Operation.objects.count()}")
 
-    def _furnish(self):
+    def _prepare_world(self):
         for image in (*IMAGES, DNS_IMAGE):
             self.world.offer_image(image)
         self.world.put_panel_inside()

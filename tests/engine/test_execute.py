@@ -11,7 +11,7 @@ from clusters.engine.steps.base import Handler
 
 
 class Silent(Handler):
-    def look(self, job):
+    def observe(self, job):
         raise Unavailable(say("nobody answers"), code="away")
 
 
@@ -23,6 +23,6 @@ def test_who_does_not_answer_is_asked_again_soon_and_then_less_often(
 ):
     monkeypatch.setitem(execute.HANDLERS, StepKind.COMPACT, Silent())
     step = Step(kind=StepKind.COMPACT, target="a", cause=say("a test"))
-    calls = dict.fromkeys(("spec", "tools", "guard", "stop", "progress"))
+    calls = dict.fromkeys(("spec", "backends", "guard", "stop", "progress"))
     job = Job(step=step, operation="", fence=1, waited=waited, **calls)
     assert execute.execute(job).retry_in == retry_in

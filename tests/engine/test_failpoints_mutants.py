@@ -56,10 +56,10 @@ def test_without_a_look_on_resume_it_is_done_twice(kind, runs_of, monkeypatch):
         """Sees nothing of what an attempt before did."""
 
         def __init__(self, handler):
-            self.act, self.after = handler.act, handler.after
-            self.looks, self.look_later = 0, handler.look
+            self.apply, self.verify = handler.apply, handler.verify
+            self.looks, self.look_later = 0, handler.observe
 
-        def look(self, job):
+        def observe(self, job):
             self.looks += 1
             return self.look_later(job) if self.looks > 1 else None
 

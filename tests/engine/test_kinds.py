@@ -29,7 +29,7 @@ class Greet(Handler):
     def __init__(self):
         self.greeted = []
 
-    def judge(self, job, seen):
+    def evaluate(self, job, seen):
         self.greeted.append(job.member.name)
         return Done(message=say("{name} said hello", name=job.member.name))
 
@@ -39,9 +39,9 @@ def greet(monkeypatch):
     rules = OperationRules(
         planner=plan_greeting,
         deadline_minutes=1,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Greet {name}", name=name),
-        watch=say("Watch the greeting"),
+        watch_label=say("Watch the greeting"),
         success=say("All members were greeted."),
     )
     monkeypatch.setitem(OPERATIONS, "greet", rules)

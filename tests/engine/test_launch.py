@@ -22,7 +22,7 @@ def hash_of(definition):
         labels={},
         formed=False,
         driver=SimpleNamespace(data_dir=lambda volume: f"/data/{volume}"),
-        tools=SimpleNamespace(discovery=SimpleNamespace(flags=static_bootstrap)),
+        backends=SimpleNamespace(discovery=SimpleNamespace(flags=static_bootstrap)),
     )
     return launch(job).labels[f"{LABEL}.spec"]
 

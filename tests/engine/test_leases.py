@@ -32,7 +32,7 @@ STORE = DiscoveryRequest(store="meet")
 def test_a_held_operation_is_left_alone(create, world):
     operation = create()
     with Presence() as presence:
-        assert operation.claim(current_owner(), LEASE, presence.show)
+        assert operation.claim(current_owner(), LEASE, presence.acquire)
         assert run.advance(operation.pk) is False
     assert world.counts() == {}
 
@@ -146,7 +146,7 @@ def test_the_sweep_alone_is_enough(create):
 def test_an_owner_elsewhere_is_missed_at_once_where_the_database_can_tell(create):
     operation = create()
     with Presence() as presence:
-        operation.claim("another-machine|1|2|3.00", LEASE, presence.show)
+        operation.claim("another-machine|1|2|3.00", LEASE, presence.acquire)
         assert not has_left(operation.pk, operation.fence)
         sweep.take_over(lambda pk: None)
         assert Operation.objects.get(pk=operation.pk).owner
@@ -163,7 +163,7 @@ def test_who_lives_and_only_lost_the_database_did_not_crash(create):
     """Three crashes are poison; a server that restarts ends nobody's process."""
     operation = create()
     with Presence() as presence:
-        operation.claim(current_owner(), LEASE, presence.show)
+        operation.claim(current_owner(), LEASE, presence.acquire)
     _await_unlocked(operation)
     sweep.take_over(lambda pk: None)
     operation.refresh_from_db()
@@ -189,7 +189,7 @@ def test_an_owner_elsewhere_crashed_unless_its_lock_went_with_the_server(
 ):
     operation = create()
     with Presence() as presence:
-        operation.claim("another-machine|1|2|3.00", LEASE, presence.show)
+        operation.claim("another-machine|1|2|3.00", LEASE, presence.acquire)
     _await_unlocked(operation)
     if restarted:  # the server began after the lease was renewed last
         monkeypatch.setattr(presences.wiring, "lease", lambda: timedelta(days=9999))

@@ -229,7 +229,7 @@ def test_a_cluster_that_formed_although_its_store_died_just_then_succeeds(
     """The registry says nothing any more, but every member serves."""
     from clusters.discovery.memory import MemoryRegistry
 
-    look = MemoryRegistry.look
+    look = MemoryRegistry.inspect
     died = threading.Event()
 
     def die(registry, path):
@@ -240,7 +240,7 @@ def test_a_cluster_that_formed_although_its_store_died_just_then_succeeds(
             return look(registry, path)
         return seen
 
-    monkeypatch.setattr(MemoryRegistry, "look", die)
+    monkeypatch.setattr(MemoryRegistry, "inspect", die)
     progress = finish(create(**V2))
     assert progress.state == "succeeded", progress
     assert died.is_set()

@@ -34,21 +34,21 @@ def test_one_row_one_planner_one_handler(
         )
 
     class RingBell(Handler):
-        def look(self, job):
+        def observe(self, job):
             return job.member.name in rung
 
-        def judge(self, job, seen):
+        def evaluate(self, job, seen):
             return Done(message=say("{name} is awake", name=seen)) if seen else None
 
-        def act(self, job, seen):
+        def apply(self, job, seen):
             rung.append(job.member.name)
 
     rules = OperationRules(
         planner=plan_wake,
         deadline_minutes=1,
-        right=Right.CHANGE,
+        permission=Right.CHANGE,
         title=lambda name: say("Wake {name}", name=name),
-        watch=say("Watch it wake up"),
+        watch_label=say("Watch it wake up"),
         success=say("All are awake."),
     )
     monkeypatch.setitem(OPERATIONS, "wake", rules)

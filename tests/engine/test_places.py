@@ -50,11 +50,11 @@ def take(cluster, home, finish):
 
 def look():
     """What the scheduler and a worker do."""
-    wiring.shelf().look()
+    wiring.shelf().maintain()
     while due := places.due():
         for place in due:
             places.visit(place, wiring.shelf(), lambda: False)
-        wiring.shelf().look()
+        wiring.shelf().maintain()
 
 
 def files(folder):
@@ -94,7 +94,9 @@ def test_when_the_panels_disk_is_gone_the_copies_are_restored(take, add, home, f
     assert refused.value.code == "snapshot_away"
 
     operation = actions.restore_as_new(ASKER, found.id, "b")
-    why = wiring.shelf().ask_for(Snapshot.objects.get().key)  # as its step does
+    why = wiring.shelf().request_download(
+        Snapshot.objects.get().key
+    )  # as its step does
     assert str(why) == "The snapshot is being copied to the panel's disk."
     look()
     assert finish(operation).state == "succeeded"
@@ -134,15 +136,15 @@ def test_a_disk_that_is_not_mounted_is_told_and_loses_nothing(take, add):
 def test_a_copy_that_is_not_what_was_copied_is_dropped_and_made_again(
     take, add, monkeypatch
 ):
-    folder, whole = add(), SnapshotPlace.pieces
-    monkeypatch.setattr(SnapshotPlace, "pieces", lambda *_: iter([b"other"]))
+    folder, whole = add(), SnapshotPlace.read_chunks
+    monkeypatch.setattr(SnapshotPlace, "read_chunks", lambda *_: iter([b"other"]))
     take()
     look()
     place = queries.place_row("nas")
     assert (place.code, place.copies, place.waiting) == ("copy_altered", 0, 1)
     assert files(folder) == set()
 
-    monkeypatch.setattr(SnapshotPlace, "pieces", whole)
+    monkeypatch.setattr(SnapshotPlace, "read_chunks", whole)
     Place.objects.update(next_try_at=timezone.now())
     look()
     place = queries.place_row("nas")

@@ -112,7 +112,7 @@ def test_a_member_that_never_delivers_a_snapshot_does_not_block_a_recovery(
     monkeypatch.setattr(rescuing, "RETRY_SECONDS", 0)
     latest = revision("a")
     lose(world, "etcd1", "etcd2")
-    fail(TakeSnapshot, "act", NO_ANSWER, times=8)
+    fail(TakeSnapshot, "apply", NO_ANSWER, times=8)
     operation = recover()
     succeed(operation)
     assert "key" not in operation.steps.get(kind="save_running_data").result
@@ -148,7 +148,7 @@ def test_a_brief_outage_does_not_skip_the_previous_volumes(taken, succeed, fail)
 
 def test_a_failure_after_the_commit_keeps_the_undo(taken, finish, succeed, fail):
     fail(MemoryDriver, "rescued", DISK_FULL, times=3)
-    fail(SetRestartPolicy, "act", DISK_FULL)
+    fail(SetRestartPolicy, "apply", DISK_FULL)
     assert finish(restore(taken)).state == "failed"
     succeed(undo())
     assert revision("a") == taken.revision + 3

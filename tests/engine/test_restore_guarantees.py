@@ -94,14 +94,14 @@ def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, suc
 def test_members_killed_late_in_a_restore_are_started_again(
     taken, world, succeed, monkeypatch
 ):
-    look, alive = AwaitHealth.look, list(MEMBERS)
+    look, alive = AwaitHealth.observe, list(MEMBERS)
 
     def reboot(handler, job):
         while alive:
             world.crash(f"a-{alive.pop()}", 137)
         return look(handler, job)
 
-    monkeypatch.setattr(AwaitHealth, "look", reboot)
+    monkeypatch.setattr(AwaitHealth, "observe", reboot)
     succeed(restore(taken))
     assert not alive
     assert revision("a") == taken.revision
@@ -198,7 +198,7 @@ def test_an_internal_error_after_the_start_keeps_the_restored_volumes(
 ):
     operation = restore(taken)
     with monkeypatch.context() as patched:
-        patched.setattr(AwaitHealth, "look", lambda *_: 1 / 0)
+        patched.setattr(AwaitHealth, "observe", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
             succeed(operation)
     assert Cluster.objects.get().snapshot == taken.key
@@ -235,13 +235,13 @@ def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
 
 
 def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monkeypatch):
-    operation, look = restore(taken), AwaitHealth.look
+    operation, look = restore(taken), AwaitHealth.observe
 
     def cancel(handler, job):
         actions.cancel_operation(ASKER, operation.pk)
         return look(handler, job)
 
-    monkeypatch.setattr(AwaitHealth, "look", cancel)
+    monkeypatch.setattr(AwaitHealth, "observe", cancel)
     succeed(operation)
     assert operation.events.filter(code="too_late_to_cancel").exists()
     assert revision("a") == taken.revision

@@ -44,8 +44,8 @@ def keep_only_the_newest():
 
 def after_retention(cap=1 << 40):
     shelf = wiring.shelf()
-    shelf.most_bytes = cap
-    shelf.look()
+    shelf.max_bytes = cap
+    shelf.maintain()
     rows = set(Snapshot.objects.all())
     assert {row.key for row in rows} == shelf.folder.keys()
     return rows
@@ -184,7 +184,7 @@ def test_a_manifest_alone_reveals_an_outdated_rule(stored, home, finish):
 def test_a_worker_with_another_folder_stops_and_says_so(stored, settings, home, finish):
     row = stored(0)
     settings.PANEL_HOME = home / "other"
-    wiring.shelf().look()
+    wiring.shelf().maintain()
     assert warnings() == {"snapshot_folder_mismatch"}
     for done in (
         finish(actions.take_snapshot(ASKER, "a")),
@@ -204,7 +204,7 @@ def test_an_empty_mount_point_is_used_only_once_adopted(stored, home, finish):
     stored(0)
     shutil.rmtree(home / "snapshots")
     (home / "snapshots").mkdir()
-    wiring.shelf().look()
+    wiring.shelf().maintain()
     assert Snapshot.objects.get().is_here
     actions.adopt_snapshot_folder(ASKER)
     assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"

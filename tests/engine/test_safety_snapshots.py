@@ -45,7 +45,7 @@ def test_it_survives_cleanup_and_describes_the_cluster_as_it_was(
 
     def write_then_clean_up(*arguments):
         written = write(*arguments)
-        wiring.shelf().look()
+        wiring.shelf().maintain()
         return written
 
     monkeypatch.setattr(folder, "_write", write_then_clean_up)

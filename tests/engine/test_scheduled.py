@@ -107,7 +107,7 @@ def test_the_rule_thins_out_and_leaves_other_clusters_alone(old, home):
     for hours in range(60):
         keep(home, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
         keep(home, cluster_uuid="gone", taken_at=stamp(hours * HOUR))
-    wiring.shelf().look()
+    wiring.shelf().maintain()
     assert queries.snapshot_total(cluster_uuid=str(old.pk)).count in range(24, 28)
     assert queries.snapshot_total(cluster_uuid="gone").count == 60
     assert len(list((home / "snapshots" / str(old.pk)).glob("*.db"))) < 28
@@ -124,7 +124,7 @@ def test_a_stricter_rule_says_first_what_goes(old, home):
     assert "3 snapshots" in str(problem.text)
     assert queries.snapshot_schedule("a").hourly == 24
     actions.change_schedule(ASKER, "a", change, accept=["snapshots_go"])
-    wiring.shelf().look()
+    wiring.shelf().maintain()
     assert queries.snapshot_total().count == 2
 
 
@@ -132,10 +132,10 @@ def test_the_oldest_go_when_there_is_no_room(old, home):
     for hours in range(5):
         keep(home, b"x" * 968, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
     shelf = wiring.shelf()
-    shelf.most_bytes = 3100
-    shelf.look()
+    shelf.max_bytes = 3100
+    shelf.maintain()
     assert queries.snapshot_total().size == 3000
-    assert shelf.room_for("a") == 3100
+    assert shelf.available_bytes("a") == 3100
 
 
 def test_what_is_kept_for_good_leaves_no_room(old, home, settings, finish):

@@ -127,8 +127,8 @@ class Panel(RuleBasedStateMachine):
     def teardown(self):
         try:
             if self.is_sound:
-                self.come_to_rest()
-                self.let_all_go()
+                self.run_until_idle()
+                self.delete_all_clusters()
         finally:
             self.settings.disable()
             self.world.__exit__()
@@ -211,14 +211,14 @@ class Panel(RuleBasedStateMachine):
         )
 
     @rule(name=CLUSTERS)
-    def let_it_replace(self, name):
+    def enable_auto_replace(self, name):
         """Whoever is lost then has been lost for long."""
         self._ask(lambda: actions.change_cluster(ASKER, name, {"replace_after": 1}))
         long_ago = Now() - timedelta(hours=1)
         Observation.objects.filter(status="lost").update(since=long_ago)
 
     @rule(name=CLUSTERS, hands_off=st.booleans())
-    def keep_hands_off(self, name, hands_off):
+    def set_repair_paused(self, name, hands_off):
         self._ask(lambda: actions.set_hands_off(ASKER, name, hands_off=hands_off))
 
     def _ask(self, act):
@@ -312,7 +312,7 @@ class Panel(RuleBasedStateMachine):
     # What holds
 
     @invariant()
-    def all_is_in_order(self):
+    def invariants_hold(self):
         self.is_sound = False
         invariants.check_now(self.world)
         self.volumes = invariants.data_went_only_as_asked(
@@ -321,7 +321,7 @@ class Panel(RuleBasedStateMachine):
         self.by_hand -= self.volumes
         self.is_sound = True
 
-    def come_to_rest(self):
+    def run_until_idle(self):
         """Heal, and run until nothing is left to do."""
         self.heal()
         for _ in range(MOST_TURNS):
@@ -333,15 +333,15 @@ class Panel(RuleBasedStateMachine):
                 break
         else:
             raise AssertionError(list(Operation.objects.filter(state__in=ACTIVE)))
-        self.all_is_in_order()
+        self.invariants_hold()
         invariants.check_quiet(self.world)
 
-    def let_all_go(self):
+    def delete_all_clusters(self):
         """Whatever became of a cluster, a delete ends well and leaves nothing."""
         stores_last = Cluster.objects.order_by("serves", "name")
         for name in stores_last.values_list("name", flat=True):
             actions.delete_cluster(ASKER, name, confirm=name)
-            self.come_to_rest()
+            self.run_until_idle()
             assert (newest(name).kind, newest(name).state) == ("delete", "succeeded")
         assert self.world.things() == {"instances": [], "volumes": [], "networks": []}
 

@@ -154,7 +154,7 @@ def written_while(monkeypatch):
 
 
 def key_in_store(store, token):
-    return wiring.registry_of(store).look(token.pk.hex)
+    return wiring.registry_of(store).inspect(token.pk.hex)
 
 
 @pytest.mark.parametrize("protocol", ["v2", "v3"])

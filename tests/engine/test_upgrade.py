@@ -96,7 +96,7 @@ def test_nothing_goes_back_once_all_members_work_as_the_new_release(
     begin()
     wish = Wish(kind="upgrade", version=NEW)
     operation = actions.change_members(ASKER, "a", wish)
-    judge = releases.KeepVersion.judge
+    judge = releases.KeepVersion.evaluate
 
     def cancelled_first(self, job, seen):
         row = Operation.objects.get(pk=operation.pk)
@@ -105,7 +105,7 @@ def test_nothing_goes_back_once_all_members_work_as_the_new_release(
             return releases._later(releases.say("not yet"))
         return judge(self, job, seen)
 
-    monkeypatch.setattr(releases.KeepVersion, "judge", cancelled_first)
+    monkeypatch.setattr(releases.KeepVersion, "evaluate", cancelled_first)
     done = finish(operation)
     watch.observe_cluster(Cluster.objects.get())
     assert done.state == "cancelled"

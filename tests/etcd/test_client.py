@@ -333,7 +333,7 @@ def test_who_speaks_tls_at_the_port_is_named(tmp_path):
 
         threading.Thread(target=answer, daemon=True).start()
         report = probe(f"127.0.0.1:{server.getsockname()[1]}", 5)
-    assert (report.reachable, report.instead) == (False, "tls")
+    assert (report.reachable, report.port_holder) == (False, "tls")
 
 
 def test_an_answer_that_drips_costs_its_time_and_no_more():

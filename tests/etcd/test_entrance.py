@@ -49,7 +49,7 @@ def test_whatever_the_panel_asks_is_answered(site_with, line):
     endpoint = locked(site)
 
     said = probe(endpoint, PATIENCE, ROOT)
-    assert (said.serves, said.wants_login, said.is_let_in) == (True, True, True)
+    assert (said.serves, said.wants_login, said.is_authenticated) == (True, True, True)
     assert said.cluster_id
     assert [member.name for member in said.members] == ["etcd1"]
 
@@ -80,7 +80,7 @@ def test_whatever_the_panel_asks_is_answered(site_with, line):
 def test_a_wrong_password_is_named_and_makes_no_member_ill(site_with, line):
     endpoint = locked(site_with(line, 1))
     said = probe(endpoint, PATIENCE, WRONG)
-    assert (said.serves, said.wants_login, said.is_let_in) == (True, True, False)
+    assert (said.serves, said.wants_login, said.is_authenticated) == (True, True, False)
     assert said.is_login_refused
     for ask in (
         lambda: EtcdSnapshots(endpoint, WRONG).hashed(0),
@@ -125,9 +125,9 @@ def refusal_of(endpoint, login):
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_one_login_serves_many_clients_until_it_is_forgotten(site_with, line):
     endpoint = locked(site_with(line, 1))
-    assert probe(endpoint, PATIENCE, ROOT).is_let_in
+    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
     ((key, token),) = entrance._tokens.items()
-    assert probe(endpoint, PATIENCE, ROOT).is_let_in
+    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
     assert entrance._tokens == {key: token}
     entrance._tokens[key] = "nobody.1"
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
@@ -138,11 +138,11 @@ def test_one_login_serves_many_clients_until_it_is_forgotten(site_with, line):
 def test_a_token_from_before_a_restore_costs_no_answer(site_with, line, monkeypatch):
     """etcd waits for the entry of its log that gave the token, which never comes."""
     endpoint = locked(site_with(line, 1))
-    assert probe(endpoint, PATIENCE, ROOT).is_let_in
+    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
     ((key, token),) = entrance._tokens.items()
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
     said = probe(endpoint, 4.0, ROOT)
-    assert (said.serves, said.is_let_in) == (True, True)
+    assert (said.serves, said.is_authenticated) == (True, True)
 
     monkeypatch.setattr(entrance, "_ANSWER_SECONDS", 0.5)
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
@@ -155,15 +155,15 @@ def test_a_token_from_before_a_restore_costs_no_answer(site_with, line, monkeypa
 def test_without_a_quorum_only_an_earlier_login_counts(site_with, line):
     site = site_with(line, 3)
     endpoint = locked(site)
-    assert probe(endpoint, PATIENCE, ROOT).is_let_in
+    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
     for member in site.spec.members[1:]:
         site.remove(member)
     said = without_leader(endpoint)
-    assert (said.reachable, said.is_let_in) == (True, True)
+    assert (said.reachable, said.is_authenticated) == (True, True)
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
     entrance._tokens.clear()
     said = without_leader(endpoint)
-    assert (said.reachable, said.is_let_in) == (True, False)
+    assert (said.reachable, said.is_authenticated) == (True, False)
     assert (said.wants_login, said.is_login_refused) == (True, False)
 
 

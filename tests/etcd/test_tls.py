@@ -110,7 +110,7 @@ def test_both_certificates_are_verified(access, tmp_path):
     ):
         etcd = connect(access, trust=wrong)
         report = etcd.probe(NAME, TIMEOUT)
-        assert (report.reachable, report.instead) == (False, "")
+        assert (report.reachable, report.port_holder) == (False, "")
         with pytest.raises(Unavailable):
             etcd.maintenance(NAME).releases()
     named = connect(access, trust=replace(trust, name="etcd.test"))

@@ -44,7 +44,7 @@ def verify(site, login=None):
     job = Job(
         spec=site.spec,
         step=verify_writes(site.spec),
-        tools=SimpleNamespace(etcd=lambda _: etcd),
+        backends=SimpleNamespace(etcd=lambda _: etcd),
         operation="op-1",
         fence=1,
         guard=lambda: None,

@@ -48,14 +48,14 @@ RCODES = {
 
 @dataclass(kw_only=True)
 class NameServer:
-    """`records` and `mood` may be changed while it runs. `asked` has each question as
+    """`records` and `behavior` may be changed while it runs. `asked` has each question as
     (TYPE, name, "udp" or "tcp"), names in lower case without the last dot."""
 
     domain: str
     address: str
     port: int
     records: list[Record]
-    mood: Mood = Mood.ANSWERS
+    behavior: Mood = Mood.ANSWERS
     asked: list[tuple[str, str, str]] = field(default_factory=list)
 
     def count(self, kind: str, name: str) -> int:
@@ -68,11 +68,11 @@ class NameServer:
         name = question.name.to_text(omit_final_dot=True).lower()
         kind = dns.rdatatype.to_text(question.rdtype)
         self.asked.append((kind, name, way))
-        if self.mood == Mood.SILENT:
+        if self.behavior == Mood.SILENT:
             return None
         answer = dns.message.make_response(query)
-        if self.mood in RCODES:
-            answer.set_rcode(RCODES[self.mood])
+        if self.behavior in RCODES:
+            answer.set_rcode(RCODES[self.behavior])
         else:
             self._fill(answer, name, kind)
         return self._wire(answer, query, way)
@@ -111,7 +111,7 @@ class NameServer:
             return answer.to_wire(max_size=LARGEST)
         room = max(query.payload, PLAIN_UDP)
         try:
-            if self.mood != Mood.TRUNCATED:
+            if self.behavior != Mood.TRUNCATED:
                 return answer.to_wire(max_size=room)
         except dns.exception.TooBig:
             pass

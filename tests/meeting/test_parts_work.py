@@ -179,9 +179,9 @@ def test_a_zone_is_served_over_udp_and_tcp_and_may_change():
 
 def test_a_name_server_fails_in_the_way_that_was_asked_for():
     with name_server(DOMAIN) as server:
-        server.mood = Mood.SERVFAIL
+        server.behavior = Mood.SERVFAIL
         assert ask(server, DOMAIN).rcode() == dns.rcode.SERVFAIL
-        server.mood = Mood.SILENT
+        server.behavior = Mood.SILENT
         with pytest.raises(dns.exception.Timeout):
             ask(server, DOMAIN, seconds=0.3)
 

@@ -45,7 +45,7 @@ def main(name: str) -> None:
         shutil.rmtree(PLACE, ignore_errors=True)
         shutil.rmtree(DESTINATION, ignore_errors=True)
         panel = panel_at(PLACE, ETCDPANEL_BOOTSTRAP_SECONDS="12")
-        panel.home.make()
+        panel.home.create()
         (panel.home.broker / "port").write_text(str(BROKER))
         try:
             driven = Driven(panel.start())

@@ -94,7 +94,7 @@ def identity(kind, case):
         labels={},
         formed=case == "formed",
         driver=SimpleNamespace(data_dir=lambda volume: f"/data/{volume}"),
-        tools=SimpleNamespace(discovery=discovery_for(spec, case)),
+        backends=SimpleNamespace(discovery=discovery_for(spec, case)),
     )
     launched = launch(job)
     return {

@@ -80,7 +80,7 @@ def test_a_delete_that_was_cancelled_in_time_is_no_act(docker):
 
 
 def test_data_that_went_back_are_accepted(docker):
-    anew = Concern(code=Code.DATA_ANEW, what=say("They went back."))
+    anew = Concern(code=Code.DATA_RESET, what=say("They went back."))
     fell = Reached(revision=9, fell_to=2).as_facts()
     seen(formed(), STARTED, STARTED, STARTED, concerns=(anew,), **fell)
     assert act().offer == "accept"

@@ -20,7 +20,7 @@ from tests.run.summary import is_green, lines
 
 
 def main(wanted: list[str]) -> int:
-    available = [suite for suite in SUITES if suite.has_a_reason]
+    available = [suite for suite in SUITES if suite.is_enabled]
     unknown = [word for word in wanted if not _named(available, [word])]
     if unknown:
         print(f"Unknown suite: {', '.join(unknown)}. The suites are:", file=sys.stderr)

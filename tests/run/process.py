@@ -39,7 +39,7 @@ class Result:
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(COUNTED, 0))
     broken: tuple[str, ...] = ()  # the tests that failed
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
-    unsteady: list[str] = field(default_factory=list)  # quarantined, and passed alone
+    flaky: list[str] = field(default_factory=list)  # quarantined, and passed alone
 
     @property
     def is_good(self) -> bool:
@@ -52,7 +52,7 @@ class Result:
 
     @property
     def failed(self) -> list[str]:
-        return [test for test in self.broken if test not in self.unsteady]
+        return [test for test in self.broken if test not in self.flaky]
 
 
 def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:

@@ -28,7 +28,7 @@ def look_again(
             continue
         homes = [folder / f"alone-{number}-{look}" for look in range(LOOKS)]
         if all(_passes(run(result.suite, home, test)) for home in homes):
-            result.unsteady.append(test)
+            result.flaky.append(test)
 
 
 def _passes(alone: Result) -> bool:

@@ -59,7 +59,7 @@ class Suite:
     on_bare_machine: bool = False  # as with Python and make alone
 
     @property
-    def has_a_reason(self) -> bool:
+    def is_enabled(self) -> bool:
         """Only where all parts are there must their absence be pretended."""
         if self.only_in_test_all:
             return is_whole()

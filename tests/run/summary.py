@@ -11,7 +11,7 @@ CURE = "; get it with: "
 
 def is_green(results: list[Result]) -> bool:
     """Whether every suite is good, and no more tests are unsteady than a run bears."""
-    unsteady = sum(len(result.unsteady) for result in results)
+    unsteady = sum(len(result.flaky) for result in results)
     return all(result.is_good for result in results) and unsteady <= BORNE
 
 
@@ -53,7 +53,7 @@ def _left_out(title: str, reasons: Counter[str]) -> Iterator[str]:
 
 def _broken(results: list[Result]) -> Iterator[str]:
     failed = [test for result in results for test in result.failed]
-    unsteady = [test for result in results for test in result.unsteady]
+    unsteady = [test for result in results for test in result.flaky]
     if failed:
         yield f"\n{len(failed)} failed:"
         yield from (f"  {test}" for test in failed)

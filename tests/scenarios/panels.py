@@ -36,10 +36,10 @@ class Driven:
 
     def __init__(self, panel: Panel) -> None:
         self.panel = panel
-        self.token = self.made_token() or self.manage(*NEW_TOKEN)
-        until(self.has_seen_its_hosts)
+        self.token = self.existing_token() or self.manage(*NEW_TOKEN)
+        until(self.has_checked_hosts)
 
-    def made_token(self) -> str:
+    def existing_token(self) -> str:
         is_elsewhere = "ETCDPANEL_DATABASE_URL" in self.panel.environment
         return "" if is_elsewhere else token_of(self.panel.home.path)
 
@@ -73,7 +73,7 @@ class Driven:
         except urllib.error.HTTPError as error:
             return error.code, json.load(error)
 
-    def has_seen_its_hosts(self) -> bool:
+    def has_checked_hosts(self) -> bool:
         hosts = self.get("/hosts/")["results"]
         return all(host["usable"] is not None for host in hosts)
 

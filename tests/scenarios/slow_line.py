@@ -17,7 +17,7 @@ class SlowLine:
         host, _, port = registry.partition(":")
         self.registry = (host, int(port))
         self.rate = bytes_per_second
-        self.still_after: int | None = None
+        self.stall_at: int | None = None
         self.passed = 0
         self.closing = threading.Event()
         self.server = socket.create_server(("127.0.0.1", free_port()))
@@ -30,12 +30,12 @@ class SlowLine:
     def repository(self) -> str:
         return f"127.0.0.1:{self.port}/coreos/etcd"
 
-    def stand_still_after(self, count: int) -> None:
+    def stall_after(self, count: int) -> None:
         """From so many more bytes on, nothing comes any more."""
-        self.still_after = self.passed + count
+        self.stall_at = self.passed + count
 
     def flow(self) -> None:
-        self.still_after = None
+        self.stall_at = None
 
     def close(self) -> None:
         self.closing.set()
@@ -77,14 +77,14 @@ class SlowLine:
         with suppress(OSError):
             while piece := source.recv(PIECE):
                 self.closing.wait(len(piece) / self.rate)
-                while self._stands_still() and not self.closing.is_set():
+                while self._is_stalled() and not self.closing.is_set():
                     self.closing.wait(0.05)
                 sink.sendall(piece)
                 self.passed += len(piece)
         self._hang_up(source, sink)
 
-    def _stands_still(self) -> bool:
-        return self.still_after is not None and self.passed >= self.still_after
+    def _is_stalled(self) -> bool:
+        return self.stall_at is not None and self.passed >= self.stall_at
 
     def _hang_up(self, *both: socket.socket) -> None:
         for one in both:

@@ -111,7 +111,7 @@ class Stack(Driven):
         self.compose = compose
         super().__init__(SimpleNamespace(port=compose.port))
 
-    def made_token(self) -> str:
+    def existing_token(self) -> str:
         return ""
 
     def manage(self, *arguments: str) -> str:

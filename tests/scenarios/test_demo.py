@@ -21,7 +21,7 @@ def place(request):
 @pytest.fixture
 def panel(place, tmp_path):
     panel = Panel(tmp_path / "var", free_port(), **place.environment())
-    panel.keep_broker_port()
+    panel.reserve_broker_port()
     yield panel
     panel.command("stop")
     panel.end()

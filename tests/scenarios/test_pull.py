@@ -153,7 +153,7 @@ def watched(driven, line, operation, page):
         for way, asks in ways.items():
             seen[way].append(more_than(seen[way][-1], asks))
         words = page.evaluate(GAUGE)[1]
-        line.stand_still_after(PORTION)
+        line.stall_after(PORTION)
     line.flow()
     driven.ended(operation)
     page.wait_for_selector("#operation[data-over]")
@@ -180,7 +180,7 @@ def images_of(name, reference):
 
 def test_the_layers_are_seen_coming_and_members_run_from_the_digest(driven, line, name):
     with logged_in(driven) as page:
-        line.stand_still_after(PORTION)
+        line.stall_after(PORTION)
         operation = driven.create(name, "docker", version=VERSION)
         seen, words, stream = watched(driven, line, operation, page)
     last = pulled(driven.succeeded(operation))
@@ -200,7 +200,7 @@ def test_the_layers_are_seen_coming_and_members_run_from_the_digest(driven, line
 def test_a_pull_that_stands_still_is_cancelled_at_once_and_leaves_nothing(
     driven, line, name
 ):
-    line.stand_still_after(MEGABYTES * 1_000_000 // 4)
+    line.stall_after(MEGABYTES * 1_000_000 // 4)
     operation = driven.create(name, "docker", version=VERSION)
     until(lambda: pulled(driven.operation(operation)).get("current"))
     status, answer = driven.ask("POST", f"/operations/{operation}/cancel/")

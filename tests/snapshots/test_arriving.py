@@ -46,11 +46,11 @@ def test_a_snapshot_of_each_line_is_taken_in(tmp_path, line):
     whole = sample(line)
     folder = SnapshotFolder(tmp_path)
     taken = manifest(cluster_uuid="new", size=len(whole))
-    with folder.arriving.receive(ROOM) as arrival:
+    with folder.uploads.receive(ROOM) as arrival:
         for at in range(0, len(whole), 1000):
             arrival.write(whole[at : at + 1000])
         arrival.finish()
-        folder.take_in(taken, arrival.path)
+        folder.store_upload(taken, arrival.path)
     assert folder.keys() == {taken.key}
     assert folder.manifest(taken.key) == taken
     assert folder.data(taken.key).read_bytes() == whole
@@ -142,8 +142,8 @@ def test_what_a_killed_process_has_left_goes_and_what_one_writes_stays(tmp_path)
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen(asked, **pipes) as process:
         assert process.stdout.readline() == b"writes\n"
-        SnapshotFolder(tmp_path).arriving.tidy()
+        SnapshotFolder(tmp_path).uploads.clean_up()
         assert "data" in left(tmp_path)
         process.send_signal(signal.SIGKILL)
-    SnapshotFolder(tmp_path).arriving.tidy()
+    SnapshotFolder(tmp_path).uploads.clean_up()
     assert left(tmp_path) == set()

@@ -46,7 +46,7 @@ def where(request, tmp_path):
 
 def opened(where, passphrase="", *, is_known=False):
     place = SnapshotPlace(*where)
-    place.begin(passphrase, is_known=is_known)
+    place.initialize(passphrase, is_known=is_known)
     return place
 
 
@@ -64,7 +64,7 @@ def test_what_was_copied_comes_back_on_another_panel(where, passphrase):
     place = opened(where, passphrase)  # with nothing but address, key and passphrase
     assert place.keys() == {TAKEN.key}
     assert place.manifest(TAKEN.key) == TAKEN
-    assert b"".join(place.pieces(TAKEN.key)) == b"".join(PIECES)
+    assert b"".join(place.read_chunks(TAKEN.key)) == b"".join(PIECES)
 
     place.remove(TAKEN.key)
     place.remove(TAKEN.key)  # done already is done
@@ -102,7 +102,7 @@ def test_what_a_killed_panel_has_left_goes_after_a_day(tmp_path):
         left.write_bytes(b"half")
         for file in (kept, left):
             os.utime(file, (time.time() - age,) * 2)
-        place.tidy()
+        place.clean_up()
         assert (kept.exists(), left.exists()) == (True, are_there)
 
 
@@ -233,7 +233,7 @@ def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
         file.parent.mkdir()
         file.write_bytes(b"old")
         os.utime(file, (0, 0))
-    place.tidy()
+    place.clean_up()
     assert [file.exists() for file in files] == [False, True]
 
 

@@ -73,7 +73,7 @@ class Client:
             wire.close()
 
     def wrong(self, what: str) -> None:
-        self.record.seen_wrong.append(("answer", what))
+        self.record.live_violations.append(("answer", what))
 
     def state(self, operation: str | None) -> str:
         """How an operation ended; empty when the soak was over first."""

@@ -39,7 +39,7 @@ def judge(record: Record, found: Findings) -> list[Fault]:
         *(promises_kept, asked_once, ended, ends_as_asked, logs, deletes_done),
         *(recoveries, lives_went_on, healthy_is_true, things, bounds, rates),
     )
-    faults = [Fault(kind, what) for kind, what in record.seen_wrong]
+    faults = [Fault(kind, what) for kind, what in record.live_violations]
     for rule in rules:
         faults.extend(rule(record, found))
     return faults
@@ -134,14 +134,14 @@ def wrong_log(operation: OperationSeen, told: list[tuple[int, str]]) -> str:
 
 
 def recoveries(record: Record, found: Findings) -> Iterator[Fault]:
-    for strike in record.strikes:
+    for strike in record.injections:
         if strike.recovered_after is None and not strike.excused:
             yield Fault("not recovered", f"{strike}")
 
 
 def lives_went_on(record: Record, found: Findings) -> Iterator[Fault]:
     """A member's process ends when it was killed, or when its cluster was to go."""
-    killed = {pid for strike in record.strikes for pid in strike.pids}
+    killed = {pid for strike in record.injections for pid in strike.pids}
     unwanted = {
         wish.cluster: wish.at
         for wish in reversed(record.submissions)
@@ -158,10 +158,10 @@ def lives_went_on(record: Record, found: Findings) -> Iterator[Fault]:
 
 def healthy_is_true(record: Record, found: Findings) -> Iterator[Fault]:
     """While a member is known to be dead, the panel does not say that all serve."""
-    for strike in record.strikes:
+    for strike in record.injections:
         lies = [
             glance
-            for glance in record.glances
+            for glance in record.health_reports
             if glance.cluster == strike.cluster
             and glance.state == "healthy"
             and strike.at + STALE < glance.seen_at < back_at(record, strike)
@@ -222,4 +222,4 @@ def submitted(record: Record) -> set[str]:
 
 
 def kills(record: Record) -> int:
-    return sum(strike.target != "frozen child" for strike in record.strikes)
+    return sum(strike.target != "frozen child" for strike in record.injections)

@@ -35,7 +35,7 @@ class Neighbours:
         self.client = f"{ground.address}:{FIRST_CLIENT_PORT}"
         self.process = self._start(home, ground.address)
         until(lambda: put(self.client, "theirs", KEPT))
-        self.before = self.look()
+        self.before = self.observe()
 
     def _start(self, home: Path, address: str) -> subprocess.Popen[bytes]:
         peer = f"http://{address}:{FIRST_CLIENT_PORT + PEER_OFFSET}"
@@ -54,7 +54,7 @@ class Neighbours:
             start_new_session=True,
         )
 
-    def look(self) -> dict[str, str]:
+    def observe(self) -> dict[str, str]:
         """Each of them in words that change when it does."""
         seen = {str(each): _fingerprint(each) for each in self.folders}
         with contextlib.suppress(psutil.NoSuchProcess):
@@ -73,7 +73,7 @@ class Neighbours:
         return found
 
     def touched(self) -> list[str]:
-        now = self.look()
+        now = self.observe()
         return [
             f"{what} was {before}, is {now.get(what, 'gone')}"
             for what, before in self.before.items()

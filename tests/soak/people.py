@@ -58,29 +58,29 @@ class Person(threading.Thread):
     ) -> None:
         super().__init__(daemon=True)
         self.client = client
-        self.town = town
-        self.dice = dice
+        self.live_clusters = town
+        self.rng = dice
         self.address = address
         self.stop = client.stop
         self.record: Record = client.record
 
     def run(self) -> None:
-        stories, weights = zip(*self.stories().items(), strict=True)
+        stories, weights = zip(*self.scenarios().items(), strict=True)
         while not self.stop.is_set():
-            story = self.dice.choices(stories, weights)[0]
+            story = self.rng.choices(stories, weights)[0]
             try:
                 story()
             except Exception as error:  # noqa: BLE001 (told with the other faults)
                 self.client.wrong(f"{story.__name__}: {error!r}")
 
-    def stories(self) -> dict[Callable[[], object], int]:
+    def scenarios(self) -> dict[Callable[[], object], int]:
         return {
-            self.a_short_life: 6,
-            self.several_at_once: 3,
-            self.a_change_of_mind: 3,
-            self.deleted_while_it_is_made: 4,
-            self.asked_twice: 2,
-            self.a_taken_name: 2,
+            self.create_and_delete: 6,
+            self.create_and_delete_batch: 3,
+            self.cancel_and_retry: 3,
+            self.delete_during_create: 4,
+            self.submit_twice: 2,
+            self.create_with_taken_name: 2,
         }
 
     # What a person asks for
@@ -99,7 +99,7 @@ class Person(threading.Thread):
         return self.client.submit("create", name, "/clusters/", body)
 
     def delete(self, name: str) -> str | None:
-        self.town.remove(name)
+        self.live_clusters.remove(name)
         path = f"/clusters/{name}/?confirm={name}"
         return self.client.submit("delete", name, path)
 
@@ -109,16 +109,16 @@ class Person(threading.Thread):
             self.client.state(self.delete(name))
 
     def moment(self, most: float) -> None:
-        NEVER.wait(self.dice.uniform(0, most))
+        NEVER.wait(self.rng.uniform(0, most))
 
     # The stories
 
-    def a_short_life(self) -> None:
+    def create_and_delete(self) -> None:
         name = self.record.name("short")
-        self.client.state(self.create(name, self.dice.choice((1, 1, 1, 1, 1, 3))))
+        self.client.state(self.create(name, self.rng.choice((1, 1, 1, 1, 1, 3))))
         self.gone(name)
 
-    def several_at_once(self) -> None:
+    def create_and_delete_batch(self) -> None:
         names = [self.record.name("batch") for _ in range(BATCH)]
         for operation in [self.create(name) for name in names]:
             self.client.state(operation)
@@ -126,26 +126,26 @@ class Person(threading.Thread):
             for operation in [self.delete(name) for name in names]:
                 self.client.state(operation)
 
-    def a_change_of_mind(self) -> None:
+    def cancel_and_retry(self) -> None:
         name = self.record.name("mind")
-        operation = self.create(name, self.dice.choice((1, 1, 3)))
+        operation = self.create(name, self.rng.choice((1, 1, 3)))
         self.moment(1.2)
         if operation is None:
             return
         self.client.submit("cancel", name, f"/operations/{operation}/cancel/")
-        if self.client.state(operation) == "cancelled" and self.dice.random() < 0.6:
+        if self.client.state(operation) == "cancelled" and self.rng.random() < 0.6:
             path = f"/operations/{operation}/retry/"
             self.client.state(self.client.submit("retry", name, path))
         self.gone(name)
 
-    def deleted_while_it_is_made(self) -> None:
+    def delete_during_create(self) -> None:
         name = self.record.name("haste")
         operation = self.create(name)
         self.moment(1.0)
         self.client.state(self.delete(name))
         self.client.state(operation)
 
-    def asked_twice(self) -> None:
+    def submit_twice(self) -> None:
         """By a script that does not wait for an answer, and later once more."""
         name = self.record.name("twice")
         wish = self.client.submission("create", name)
@@ -168,27 +168,27 @@ class Person(threading.Thread):
         for thread in threads:
             thread.join()
 
-    def a_taken_name(self) -> None:
+    def create_with_taken_name(self) -> None:
         """Where a stranger's folder lies: refused, and the folder stays."""
-        self.client.state(self.create(self.dice.choice(NAMES)))
+        self.client.state(self.create(self.rng.choice(NAMES)))
 
 
 class Keeper(Person):
     """Makes clusters that stand for a while, with a key in them."""
 
-    def stories(self) -> dict[Callable[[], object], int]:
-        return {self.a_standing_cluster: 1}
+    def scenarios(self) -> dict[Callable[[], object], int]:
+        return {self.keep_cluster: 1}
 
-    def a_standing_cluster(self) -> None:
-        size = self.dice.choice((1, 1, 3))
+    def keep_cluster(self) -> None:
+        size = self.rng.choice((1, 1, 3))
         name = self.record.name("stands")
         if self.client.state(self.create(name, size)) != "succeeded":
             return
         endpoints = self.client.ask("GET", f"/clusters/{name}/")[1].get("endpoints")
         if not endpoints or not self.written(endpoints[0], name):
             return
-        self.town.add(Standing(name, size, endpoints))
-        if not self.stop.wait(self.dice.uniform(*STANDS)):
+        self.live_clusters.add(Standing(name, size, endpoints))
+        if not self.stop.wait(self.rng.uniform(*STANDS)):
             self.gone(name)
 
     def written(self, endpoint: str, name: str) -> bool:

@@ -71,11 +71,11 @@ class Record:
     """All of one soak."""
 
     submissions: list[Submission] = field(default_factory=list)
-    strikes: list[Strike] = field(default_factory=list)
+    injections: list[Strike] = field(default_factory=list)
     lives: list[Life] = field(default_factory=list)
-    glances: list[Glance] = field(default_factory=list)
+    health_reports: list[Glance] = field(default_factory=list)
     # What was wrong at once, in words: two processes of one member, a wrong answer.
-    seen_wrong: list[tuple[str, str]] = field(default_factory=list)
+    live_violations: list[tuple[str, str]] = field(default_factory=list)
     began: float = field(default_factory=time.time)
     seconds: float = 0.0
     _names: Any = field(default_factory=itertools.count)

@@ -48,8 +48,8 @@ def soak(minutes: float, seed: int, database: str, tell: Tell) -> Outcome:
     with ground(database, dice) as place, neighbours(place) as strangers:
         one = Soak(place, strangers, dice, tell)
         one.warm_up()
-        one.storm(minutes * 60)
-        one.calm()
+        one.run_load(minutes * 60)
+        one.wait_until_settled()
         one.take_down()
         faults = judge(one.record, one.found)
         title = f"soak of {minutes:g} minutes on {database}, ETCDPANEL_SEED={seed}"
@@ -64,19 +64,21 @@ class Soak:
         self, place: Ground, strangers: Neighbours, dice: random.Random, tell: Tell
     ) -> None:
         self.place, self.strangers = place, strangers
-        self.dice, self.tell = dice, tell
-        self.record, self.found, self.town = Record(), Findings(), Town()
+        self.rng, self.tell = dice, tell
+        self.record, self.found, self.live_clusters = Record(), Findings(), Town()
         self.over = threading.Event()
         self.watcher = Watcher(place, self.record, self.client("watcher"))
-        self.vandal = Vandal(place, self.record, self.town, self.own_dice())
+        self.fault_injector = Vandal(
+            place, self.record, self.live_clusters, self.new_rng()
+        )
         self.people = [self.person(Person, name) for name in PEOPLE]
         self.people += [self.person(Keeper, name) for name in KEEPERS]
         # Who makes order afterwards is not stopped by the end of the storm.
         self.last = self.person(Person, "zoe", threading.Event())
 
-    def own_dice(self) -> random.Random:
+    def new_rng(self) -> random.Random:
         """Each thread has its own: their order would decide otherwise."""
-        return random.Random(self.dice.random())
+        return random.Random(self.rng.random())
 
     def client(self, name: str, stop: threading.Event | None = None) -> Client:
         token = self.place.token(name)
@@ -86,14 +88,14 @@ class Soak:
         self, kind: type[Person], name: str, stop: threading.Event | None = None
     ) -> Person:
         client = self.client(name, stop)
-        return kind(client, self.town, self.own_dice(), self.place.address)
+        return kind(client, self.live_clusters, self.new_rng(), self.place.address)
 
     # Before
 
     def warm_up(self) -> None:
         """So that what is loaded at the first use is in the memory before."""
         for _ in range(WARM_UP):
-            self.last.a_short_life()
+            self.last.create_and_delete()
         self.found.memory = (self.memory(), self.found.memory[1])
         self.found.size = (self.size(), self.found.size[1])
 
@@ -108,50 +110,50 @@ class Soak:
 
     # While
 
-    def storm(self, seconds: float) -> None:
+    def run_load(self, seconds: float) -> None:
         began = time.monotonic()
-        for thread in (self.watcher, self.vandal, *self.people):
+        for thread in (self.watcher, self.fault_injector, *self.people):
             thread.start()
         while (left := began + seconds - time.monotonic()) > 0:
             NEVER.wait(min(left, TELL_EVERY))
             self.tell(self.progress(time.monotonic() - began))
         self.record.seconds = time.monotonic() - began
-        self.vandal.stop.set()
+        self.fault_injector.stop.set()
         self.over.set()
-        for thread in (self.vandal, *self.people):
+        for thread in (self.fault_injector, *self.people):
             thread.join()
 
     def progress(self, seconds: float) -> str:
         return (
             f"{seconds:4.0f} s  {len(submitted(self.record))} operations,"
-            f" {kills(self.record)} kills, {len(self.town.standing)} clusters stand,"
-            f" {len(self.record.seen_wrong)} faults seen"
+            f" {kills(self.record)} kills, {len(self.live_clusters.standing)} clusters stand,"
+            f" {len(self.record.live_violations)} faults seen"
         )
 
     # After
 
-    def calm(self) -> None:
+    def wait_until_settled(self) -> None:
         """No more faults: everything ends, and what stands is healthy."""
         began = time.monotonic()
-        wrong = settled(self.restless)
+        wrong = settled(self.unsettled_problems)
         self.found.seconds_to_rest = time.monotonic() - began
         self.found.unhealthy = wrong
         self.watcher.stop.set()
         self.watcher.join()
-        self.found.running = self.watcher.look()
+        self.found.running = self.watcher.poll()
         self.found.left_over += self.strays()
         self.found.broken_invariants += self.place.inside.ask("broken")
         self.tell(f"at rest after {self.found.seconds_to_rest:.0f} s")
 
-    def restless(self) -> list[str]:
+    def unsettled_problems(self) -> list[str]:
         """What is not as it should be yet."""
         waiting = [f"{row}" for row in self.place.inside.ask("active")]
         if waiting or not self.place.whole():
             return waiting or ["a process of the panel is missing"]
         states = {row["name"]: row["verdict"]["state"] for row in self.clusters()}
         ill = [f"{name} is {s}" for name, s in states.items() if s != "healthy"]
-        lost = [name for name in self.town.standing if name not in states]
-        return ill + [f"{name} is not there" for name in lost] + self.keyless()
+        lost = [name for name in self.live_clusters.standing if name not in states]
+        return ill + [f"{name} is not there" for name in lost] + self.missing_keys()
 
     def clusters(self) -> list[dict[str, Any]]:
         """As the panel lists them."""
@@ -163,11 +165,11 @@ class Soak:
 
         return until(answered, REST_PATIENCE)["results"]
 
-    def keyless(self) -> list[str]:
+    def missing_keys(self) -> list[str]:
         """Clusters that do not serve, or lost what was written, by their own word."""
         return [
             f"{cluster.name} has not its key at {endpoint}"
-            for cluster in self.town.standing.values()
+            for cluster in self.live_clusters.standing.values()
             for endpoint in cluster.endpoints
             if get(endpoint, "soak") != cluster.name
         ]
@@ -188,7 +190,7 @@ class Soak:
             for path in (self.place.host / kind).iterdir()
             if not path.name.startswith(DRAFT)
         }
-        homes = {life.cluster for life in self.watcher.look()}
+        homes = {life.cluster for life in self.watcher.poll()}
         ghosts = homes - {row["name"] for row in rows}
         return [
             *(f"the folder {name}" for name in sorted(there - wanted - foreign)),
@@ -198,7 +200,7 @@ class Soak:
 
     def take_down(self) -> None:
         """Some at first, which must not touch the others; then all."""
-        standing = list(self.town.standing.values())
+        standing = list(self.live_clusters.standing.values())
         half = standing[: len(standing) // 2]
         self.delete([cluster.name for cluster in half])
         self.others_untouched(standing[len(half) :])
@@ -222,14 +224,14 @@ class Soak:
                 self.last.client.state(operation)
 
     def others_untouched(self, others: list[Standing]) -> None:
-        lives = {life.pid for life in self.watcher.look()}
+        lives = {life.pid for life in self.watcher.poll()}
         mine = {cluster.name for cluster in others}
         gone = [
             f"{life} ended with other clusters"
             for life in self.found.running
             if life.cluster in mine and life.pid not in lives
         ]
-        self.found.unhealthy += gone + settled(self.keyless)
+        self.found.unhealthy += gone + settled(self.missing_keys)
 
 
 def settled(asks: Callable[[], list[str]]) -> list[str]:

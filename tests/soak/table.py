@@ -35,7 +35,7 @@ def table(
 
 def figures(record: Record, found: Findings) -> dict[str, float]:
     """In numbers, for whoever compares runs."""
-    after = [s.recovered_after for s in record.strikes if s.recovered_after]
+    after = [s.recovered_after for s in record.injections if s.recovered_after]
     return {
         "operations": len(submitted(record)),
         "kills": kills(record),
@@ -76,13 +76,13 @@ def _strikes(record: Record) -> Iterator[str]:
     minutes = record.seconds / 60 or 1
     count = kills(record)
     yield f"{count} kills ({count / minutes:.0f} a minute), whole again after"
-    for target in sorted({strike.target for strike in record.strikes}):
+    for target in sorted({strike.target for strike in record.injections}):
         yield _row(record, target)
     yield _row(record, "")
 
 
 def _row(record: Record, target: str) -> str:
-    mine = [s for s in record.strikes if s.target == target or not target]
+    mine = [s for s in record.injections if s.target == target or not target]
     seconds = [s.recovered_after for s in mine if s.recovered_after is not None]
     return f"  {target or 'all':13} {len(mine):4}  {spread(seconds)}"
 

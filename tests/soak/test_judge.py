@@ -40,13 +40,16 @@ def record():
         asked("delete", "a", "2", at=200.0),
         asked("create", "b", "3"),
     ]
-    record.strikes = [Strike("member", 150.0, (12,), "b", "/b", recovered_after=5.0)]
+    record.injections = [Strike("member", 150.0, (12,), "b", "/b", recovered_after=5.0)]
     record.lives = [
         Life(11, 110.0, "/a", "a", 110.0, 201.0),
         Life(12, 110.0, "/b", "b", 110.0, 150.0),
         Life(13, 154.0, "/b", "b", 154.0, 300.0),
     ]
-    record.glances = [Glance("b", "healthy", 140.0), Glance("b", "no_quorum", 152.0)]
+    record.health_reports = [
+        Glance("b", "healthy", 140.0),
+        Glance("b", "no_quorum", 152.0),
+    ]
     record.seconds = 1.0
     return record
 
@@ -194,17 +197,17 @@ def test_a_broken_invariant_of_the_database_is_told(record, found):
 
 
 def test_what_a_kill_broke_must_be_whole_again(record, found):
-    record.strikes.append(Strike("web", 100.0, (9,)))
+    record.injections.append(Strike("web", 100.0, (9,)))
     assert kinds(record, found) == ["not recovered"]
 
 
 def test_a_member_whose_cluster_is_deleted_need_not_come_back(record, found):
-    record.strikes.append(Strike("member", 190.0, (11,), "a", "/a", excused=True))
+    record.injections.append(Strike("member", 190.0, (11,), "a", "/a", excused=True))
     assert judge(record, found) == []
 
 
 def test_a_member_that_nobody_killed_keeps_its_process(record, found):
-    record.strikes[0].pids = (99,)
+    record.injections[0].pids = (99,)
     assert kinds(record, found) == ["restarted"]
 
 
@@ -215,7 +218,7 @@ def test_a_member_that_ends_long_before_its_cluster_is_deleted_is_found(record, 
 
 def test_a_dead_member_is_not_called_healthy(record, found):
     record.lives[2].started = 205.0
-    record.glances.append(Glance("b", "healthy", 190.0))
+    record.health_reports.append(Glance("b", "healthy", 190.0))
     assert kinds(record, found) == ["not healthy"]
 
 
@@ -233,7 +236,7 @@ def test_what_is_there_and_should_not_be_is_told(record, found, where, kind):
 
 
 def test_what_was_wrong_at_once_is_told_in_the_end(record, found):
-    record.seen_wrong.append(("twins", "two processes of /a"))
+    record.live_violations.append(("twins", "two processes of /a"))
     assert kinds(record, found) == ["twins"]
 
 

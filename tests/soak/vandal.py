@@ -50,27 +50,32 @@ class Vandal(threading.Thread):
         self, ground: Ground, record: Record, town: Town, dice: random.Random
     ) -> None:
         super().__init__(daemon=True)
-        self.ground, self.record, self.town, self.dice = ground, record, town, dice
+        self.environment, self.record, self.live_clusters, self.rng = (
+            ground,
+            record,
+            town,
+            dice,
+        )
         self.stop = threading.Event()
         self.watchers = ThreadPoolExecutor(max_workers=16)
         self.pending: dict[str, Future[None]] = {}
         self.last: dict[str, float] = {}
 
     def run(self) -> None:
-        while not self.stop.wait(self.dice.uniform(*PAUSE)):
+        while not self.stop.wait(self.rng.uniform(*PAUSE)):
             try:
-                self.strike()
+                self.inject()
             except Exception as error:  # noqa: BLE001 (told with the other faults)
-                self.record.seen_wrong.append(("vandal", repr(error)))
+                self.record.live_violations.append(("vandal", repr(error)))
         self.watchers.shutdown(wait=True)
 
-    def strike(self) -> None:
-        held = self.ground.inside.ask("active")
+    def inject(self) -> None:
+        held = self.environment.inside.ask("active")
         targets = [target for target in WEIGHTS if self.may(target, held)]
         if not targets:
             return
         weights = [WEIGHTS[target] for target in targets]
-        target = self.dice.choices(targets, weights)[0]
+        target = self.rng.choices(targets, weights)[0]
         how = {
             "pool child": self.kill_child,
             "frozen child": self.freeze_child,
@@ -78,7 +83,7 @@ class Vandal(threading.Thread):
             "member": self.kill_member,
         }
         self.last[target] = time.monotonic()
-        how.get(target, self.kill_part)(target, held)
+        how.get(target, self.kill_service)(target, held)
 
     def may(self, target: str, held: list[Any]) -> bool:
         if target in WORKERS:
@@ -91,14 +96,14 @@ class Vandal(threading.Thread):
         if target == "member":
             return bool(self.victims(held))
         if target == "pool child":
-            return bool(self.ground.pool())
+            return bool(self.environment.pool())
         since = time.monotonic() - self.last.get(target, float("-inf"))
         return since > APART and not self.is_pending(target)
 
     def victims(self, held: list[Any]) -> list[Standing]:
         """A member that ends while its repair waits for it fails that repair."""
         busy = {row["cluster_name"] for row in held}
-        found = self.town.victims(MOST_KILLS_OF_A_CLUSTER)
+        found = self.live_clusters.victims(MOST_KILLS_OF_A_CLUSTER)
         return [cluster for cluster in found if cluster.name not in busy]
 
     def is_pending(self, target: str) -> bool:
@@ -109,11 +114,11 @@ class Vandal(threading.Thread):
 
     def kill_child(self, target: str, held: list[Any]) -> None:
         """Rather one that is at work."""
-        pool = self.ground.pool()
+        pool = self.environment.pool()
         busy = [row["pid"] for row in held if row["pid"] in pool]
         if not pool:
             return
-        child = self.dice.choice(busy or pool)
+        child = self.rng.choice(busy or pool)
         strike = self.note(Strike(target, time.time(), (child,)))
         kill(child)
         self.watch(
@@ -122,7 +127,7 @@ class Vandal(threading.Thread):
 
     def freeze_child(self, target: str, held: list[Any]) -> None:
         """For longer than its lease: another goes on, and it finds its fence gone."""
-        child = self.dice.choice([row["pid"] for row in held if row["pid"]])
+        child = self.rng.choice([row["pid"] for row in held if row["pid"]])
         strike = self.note(Strike(target, time.time(), (child,)))
         with contextlib.suppress(ProcessLookupError):
             os.kill(child, signal.SIGSTOP)
@@ -142,19 +147,19 @@ class Vandal(threading.Thread):
         strike.recovered_after = pause.recovered_after or strike.recovered_after
 
     def kill_group(self, target: str, held: list[Any]) -> None:
-        leader = self.dice.choice(list(self.ground.workers().values()))
+        leader = self.rng.choice(list(self.environment.workers().values()))
         pids = {leader, *children(leader)}
         strike = self.note(Strike(target, time.time(), tuple(sorted(pids))))
         kill_group(leader)
         self.watch(strike, lambda: self.replaced(pids) and self.resumed(held, pids))
 
-    def kill_part(self, target: str, held: list[Any]) -> None:
-        pid = self.ground.leaders()[target]
+    def kill_service(self, target: str, held: list[Any]) -> None:
+        pid = self.environment.leaders()[target]
         strike = self.note(Strike(target, time.time(), (pid,)))
         kill(pid)
         serves: dict[str, Callable[[], bool]] = {
-            "web": self.ground.web_answers,
-            "broker": self.ground.broker_answers,
+            "web": self.environment.web_answers,
+            "broker": self.environment.broker_answers,
         }
         answers = serves.get(target, lambda: True)
         self.watch(strike, lambda: self.replaced({pid}) and answers())
@@ -163,12 +168,12 @@ class Vandal(threading.Thread):
         victims = self.victims(held)
         if not victims:  # people deleted them meanwhile
             return
-        cluster = self.dice.choice(victims)
-        lives = [seen(process) for process in etcds_of(self.ground.panel)]
+        cluster = self.rng.choice(victims)
+        lives = [seen(process) for process in etcds_of(self.environment.panel)]
         mine = [life for life in lives if life and life.cluster == cluster.name]
         if not mine:
             return
-        victim = self.dice.choice(mine)
+        victim = self.rng.choice(mine)
         cluster.kills, cluster.whole = cluster.kills + 1, False
         strike = Strike(target, time.time(), (victim.pid,))
         strike.cluster, strike.folder = cluster.name, victim.folder
@@ -177,7 +182,7 @@ class Vandal(threading.Thread):
 
     def until_it_serves(self, strike: Strike, cluster: Standing) -> None:
         def serves() -> bool:
-            strike.excused = cluster.name not in self.town.standing
+            strike.excused = cluster.name not in self.live_clusters.standing
             return strike.excused or all(
                 get(endpoint, "soak") == cluster.name for endpoint in cluster.endpoints
             )
@@ -188,7 +193,7 @@ class Vandal(threading.Thread):
     # Until all is whole again
 
     def note(self, strike: Strike) -> Strike:
-        self.record.strikes.append(strike)
+        self.record.injections.append(strike)
         return strike
 
     def watch(self, strike: Strike, whole: Callable[[], bool]) -> None:
@@ -207,15 +212,15 @@ class Vandal(threading.Thread):
             NEVER.wait(0.1)
 
     def replaced(self, pids: set[int]) -> bool:
-        there = {*self.ground.leaders().values(), *self.ground.pool()}
-        return not pids & there and self.ground.whole()
+        there = {*self.environment.leaders().values(), *self.environment.pool()}
+        return not pids & there and self.environment.whole()
 
     def resumed(self, held: list[Any], dead: set[int]) -> bool:
         """What the dead held has ended or was claimed again."""
         was = {row["id"]: row["fence"] for row in held if row["pid"] in dead}
         if not was:
             return True
-        now = {row["id"]: row["fence"] for row in self.ground.inside.ask("active")}
+        now = {row["id"]: row["fence"] for row in self.environment.inside.ask("active")}
         return all(now.get(pk, fence + 1) > fence for pk, fence in was.items())
 
 

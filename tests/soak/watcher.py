@@ -21,26 +21,28 @@ class Watcher(threading.Thread):
 
     def __init__(self, ground: Ground, record: Record, client: Client) -> None:
         super().__init__(daemon=True)
-        self.ground, self.record, self.client = ground, record, client
+        self.environment, self.record, self.client = ground, record, client
         self.stop = threading.Event()
         self.known: dict[tuple[int, float], Life] = {}
 
     def run(self) -> None:
-        glancing = threading.Thread(target=self.glance_on, daemon=True)
+        glancing = threading.Thread(target=self.poll_health, daemon=True)
         glancing.start()
         while not self.stop.wait(EVERY):
-            self.look()
+            self.poll()
         glancing.join()
 
-    def glance_on(self) -> None:
+    def poll_health(self) -> None:
         """Beside: a panel that does not answer holds up no look."""
         while not self.stop.wait(EVERY):
-            self.glance()
+            self.record_health()
 
-    def look(self) -> list[Life]:
+    def poll(self) -> list[Life]:
         """The members' processes now."""
         now = time.time()
-        lives = [life for each in etcds_of(self.ground.panel) if (life := seen(each))]
+        lives = [
+            life for each in etcds_of(self.environment.panel) if (life := seen(each))
+        ]
         for life in lives:
             key = (life.pid, life.started)
             if key not in self.known:
@@ -49,16 +51,16 @@ class Watcher(threading.Thread):
             self.known[key].last = now
         folders = [life.folder for life in lives]
         for folder in {f for f in folders if folders.count(f) > 1}:
-            self.record.seen_wrong.append(("twins", f"two processes of {folder}"))
+            self.record.live_violations.append(("twins", f"two processes of {folder}"))
         return [self.known[life.pid, life.started] for life in lives]
 
-    def glance(self) -> None:
+    def record_health(self) -> None:
         rows = self.client.ask("GET", "/clusters/?limit=200")[1].get("results", ())
         for row in rows:
             if row["seen_at"]:
                 at = datetime.fromisoformat(row["seen_at"]).timestamp()
                 state = row["verdict"]["state"]
-                self.record.glances.append(Glance(row["name"], state, at))
+                self.record.health_reports.append(Glance(row["name"], state, at))
 
 
 def seen(process: psutil.Process) -> Life | None:

@@ -64,7 +64,7 @@ class Panel:
         )
 
     def start(self) -> "Panel":
-        self.keep_broker_port()
+        self.reserve_broker_port()
         self.output = ""
         self.process = subprocess.Popen(
             [*self.prefix, sys.executable, "-m", "etcdpanel.up", "run"],
@@ -83,12 +83,12 @@ class Panel:
         until(lambda: set(self.pids()) == {"web", "worker", "beat"} | own_broker)
         return self
 
-    def keep_broker_port(self) -> None:
+    def reserve_broker_port(self) -> None:
         """The one that its own broker tries first, before it draws lots: no other test
         gets it."""
         kept = self.home.broker / "port"
         if "ETCDPANEL_REDIS_URL" not in self.environment and not kept.exists():
-            self.home.make()
+            self.home.create()
             write_private(kept, str(free_port()))
 
     def read(self, process) -> None:

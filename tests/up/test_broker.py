@@ -46,4 +46,4 @@ def test_nothing_is_moved_when_there_is_nothing(tmp_path):
 
 
 def test_who_has_no_broker_yet_rings_where_nobody_listens(tmp_path):
-    assert Home(tmp_path).embedded_broker() == "redis://127.0.0.1:1/0"
+    assert Home(tmp_path).embedded_broker_url() == "redis://127.0.0.1:1/0"

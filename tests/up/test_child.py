@@ -29,8 +29,8 @@ def test_the_first_restart_is_immediate_and_the_next_ones_wait_longer(tmp_path, 
 
     for _ in range(4):
         child.start()
-        until(child.ended)
-        waits.append(child.due - still)
+        until(child.poll_exit)
+        waits.append(child.restart_at - still)
 
     assert waits == [0.0, 0.5, 1.0, 2.0]
 
@@ -42,12 +42,12 @@ def test_no_wait_is_longer_than_ten_seconds():
 def test_who_lived_long_enough_is_started_again_at_once(tmp_path, monkeypatch):
     monkeypatch.setattr(children, "SETTLED", 0.0)
     child = Child(part(tmp_path, "pass"))
-    child.deaths = 5
+    child.crash_count = 5
 
     child.start()
-    until(child.ended)
+    until(child.poll_exit)
 
-    assert child.due <= time.monotonic()
+    assert child.restart_at <= time.monotonic()
 
 
 @pytest.mark.usefixtures("still")
@@ -55,7 +55,7 @@ def test_an_end_is_told_in_words(tmp_path):
     child = Child(part(tmp_path, "import os; os.kill(os.getpid(), 9)"))
     child.start()
 
-    assert until(child.ended).startswith("was killed by SIGKILL after 0 s")
+    assert until(child.poll_exit).startswith("was killed by SIGKILL after 0 s")
 
 
 def test_what_a_dead_child_left_in_its_group_ends_with_it(tmp_path):
@@ -67,9 +67,9 @@ def test_what_a_dead_child_left_in_its_group_ends_with_it(tmp_path):
     child = Child(part(tmp_path, code))
     child.start()
     until(lambda: child.process.poll() is not None)
-    grandchild = int(child.part.log.read_text().split()[0])
+    grandchild = int(child.spec.log.read_text().split()[0])
 
-    until(child.ended)
+    until(child.poll_exit)
 
     until(lambda: not alive(grandchild))
 
@@ -84,7 +84,7 @@ def test_members_in_a_session_of_their_own_outlive_the_worker(tmp_path):
     child = Child(part(tmp_path, code))
     child.start()
     member = psutil.Process(
-        int(until(lambda: child.part.log.exists() and child.part.log.read_text()))
+        int(until(lambda: child.spec.log.exists() and child.spec.log.read_text()))
     )
 
     child.kill()

@@ -27,7 +27,7 @@ def test_processes_that_start_at_the_same_moment_share_one_secret(tmp_path):
 def test_a_home_that_others_could_read_is_closed(tmp_path):
     tmp_path.chmod(0o755)
 
-    Home(tmp_path).make()
+    Home(tmp_path).create()
 
     assert stat.S_IMODE(tmp_path.stat().st_mode) == 0o700
 

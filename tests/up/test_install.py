@@ -74,7 +74,7 @@ def installed(request, wheel, tmp_path):
     places = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}
     run(parts.uv(), "tool", "install", source, where=folder, **places)
     panel = Panel(tmp_path / "data/etcdpanel", free_port())
-    panel.keep_broker_port()
+    panel.reserve_broker_port()
 
     def etcdpanel(*words):
         return run(

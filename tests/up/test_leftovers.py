@@ -44,7 +44,7 @@ def test_what_is_recorded_is_ended_and_the_record_removed(left, tmp_path, monkey
 
 def test_a_record_that_was_cut_off_is_no_record(tmp_path):
     home = Home(tmp_path)
-    home.make()
+    home.create()
     records.records_file(home).write_text('[{"name": "we')
 
     assert records.read(home) == []

@@ -23,7 +23,7 @@ def substitute(monkeypatch):
     )
     substitute = lookout.Substitute()
     yield substitute
-    substitute.end()
+    substitute.stop()
 
 
 @pytest.fixture
@@ -36,7 +36,7 @@ def silent(monkeypatch, substitute, tmp_path):
     monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: False)
     monkeypatch.setattr(lookout, "LOOK_AROUND_EVERY", 0.0)
     looking = lookout.Lookout(2)
-    looking._substitute = substitute
+    looking._fallback = substitute
     return looking
 
 
@@ -55,8 +55,8 @@ def test_there_is_one_substitute_and_it_goes_when_it_is_told(substitute):
     first = substitute._process
     substitute.start()
     assert substitute._process is first
-    substitute.end()
-    assert not substitute.runs
+    substitute.stop()
+    assert not substitute.is_running
     assert first.returncode is not None
 
 
@@ -66,11 +66,11 @@ def test_without_a_broker_a_substitute_works_and_the_worker_counts_as_alive(
     monkeypatch.setattr(lookout.tasks, "watch_all", no_broker)
     (tmp_path / "run").mkdir()
     silent.start()
-    pulse = home.from_environment().worker_pulse
+    pulse = home.from_environment().worker_heartbeat
     until(pulse.exists)
-    assert substitute.runs
+    assert substitute.is_running
     silent.stop()
-    assert not substitute.runs
+    assert not substitute.is_running
 
 
 def test_the_substitute_goes_when_the_broker_is_back(silent, substitute, monkeypatch):
@@ -80,11 +80,11 @@ def test_the_substitute_goes_when_the_broker_is_back(silent, substitute, monkeyp
     monkeypatch.setattr(lookout.connection, "close", lambda: None)
     monkeypatch.setattr(lookout, "SUBSTITUTE_STAYS", 0.0)
     silent.start()
-    until(lambda: substitute.runs)
+    until(lambda: substitute.is_running)
     assert len(rung) == 1  # the first look, before anybody knew
     monkeypatch.setattr(lookout, "broker_answers", lambda: True)
     until(lambda: len(rung) > 1)
-    assert not substitute.runs
+    assert not substitute.is_running
     silent.stop()
 
 
@@ -101,25 +101,25 @@ def overdue(silent, monkeypatch):
 
 def test_a_look_that_is_overdue_is_rung_for_once(silent, overdue, substitute):
     for _ in range(3):
-        silent._look()
+        silent._poll()
     assert len(overdue) == 1
-    assert not substitute.runs
+    assert not substitute.is_running
 
 
 def test_what_nobody_takes_a_substitute_does(silent, overdue, substitute, monkeypatch):
     monkeypatch.setattr(lookout, "PATIENCE", 0.0)
-    silent._look()
-    silent._look()
-    assert substitute.runs
+    silent._poll()
+    silent._poll()
+    assert substitute.is_running
 
 
 def test_a_look_that_came_is_not_in_vain(silent, overdue, substitute, monkeypatch):
     monkeypatch.setattr(lookout, "PATIENCE", 0.0)
     for late in (True, False, True):
         monkeypatch.setattr(lookout.tasks, "is_overdue", lambda late=late: late)
-        silent._look()
+        silent._poll()
     assert len(overdue) == 2
-    assert not substitute.runs
+    assert not substitute.is_running
 
 
 def test_a_pool_that_is_all_at_work_is_busy(monkeypatch):

@@ -17,7 +17,7 @@ from tests.ports import free_port
 @pytest.fixture
 def home(tmp_path):
     home = Home(tmp_path)
-    home.make()
+    home.create()
     (home.broker / "port").write_text(str(free_port()))
     return home
 

@@ -38,7 +38,7 @@ def wake():
 @pytest.fixture
 def home(tmp_path):
     home = Home(tmp_path)
-    home.make()
+    home.create()
     return home
 
 
@@ -70,7 +70,7 @@ def test_a_worker_that_takes_no_message_is_replaced(clock, parent, home):
     silent = parent.children["worker"].pid
 
     clock.now += SILENCE + 1
-    parent.look()
+    parent.check_children()
 
     assert parent.children["worker"].pid not in {0, silent}
     assert not alive(silent)
@@ -83,9 +83,9 @@ def test_a_worker_that_takes_messages_is_left_alone(clock, parent, home):
 
     for _ in range(4):
         clock.now += SILENCE * 0.6
-        home.worker_pulse.touch()
-        os.utime(home.worker_pulse, ns=(0, time.monotonic_ns()))
-        parent.look()
+        home.worker_heartbeat.touch()
+        os.utime(home.worker_heartbeat, ns=(0, time.monotonic_ns()))
+        parent.check_children()
 
     assert parent.children["worker"].pid == busy
 
@@ -95,7 +95,7 @@ def test_a_worker_is_not_blamed_while_nobody_sends_anything(clock, parent, home)
     idle = parent.children["worker"].pid
 
     clock.now += SILENCE + 1
-    parent.look()
+    parent.check_children()
 
     assert parent.children["worker"].pid == idle
 
@@ -105,7 +105,7 @@ def test_a_clock_that_jumps_makes_no_worker_silent(tmp_path):
     pulse.path.touch()
     os.utime(pulse.path, (0, 0))
 
-    assert pulse.silence(since=time.monotonic()) < 1
+    assert pulse.seconds_idle(since=time.monotonic()) < 1
 
 
 def test_what_runs_is_noted_for_the_next_start(parent, home):
@@ -132,7 +132,7 @@ def test_asking_a_second_time_ends_the_waiting(parent, home, wake):
     log = home.logs / "web.log"
     until(lambda: "ready" in log.read_text())
     os.kill(os.getpid(), signal.SIGINT)
-    until(lambda: wake.asked_to_stop)
+    until(lambda: wake.stop_requests)
 
     def ask_again():
         until(lambda: "asked" in log.read_text())
@@ -145,5 +145,5 @@ def test_asking_a_second_time_ends_the_waiting(parent, home, wake):
     parent.stop(after={})
     again.join()
 
-    assert wake.asked_to_stop == 2, "it waited until then"
+    assert wake.stop_requests == 2, "it waited until then"
     assert time.monotonic() - began < 20

@@ -13,7 +13,7 @@ class Page:
 
     def __init__(self, response):
         self.status = response.status_code
-        self.leads_to = response.headers.get("Location", "")
+        self.redirect_url = response.headers.get("Location", "")
         self.headers = response.headers
         self.html = response.content.decode()
 

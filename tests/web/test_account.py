@@ -77,7 +77,7 @@ def test_a_token_is_revoked_after_a_question(visitor):
     asked = visitor.get(link["href"])
     assert "Revoke ci?" in asked.text
     assert program(plain).get(LIST).status_code == 200
-    assert visitor.post(link["href"]).leads_to == "/account/"
+    assert visitor.post(link["href"]).redirect_url == "/account/"
     assert program(plain).get(LIST).status_code == 401
     assert "Revoked the token ci." in visitor.get("/account/").text
 

@@ -71,7 +71,7 @@ def test_a_button_is_enough(visitor, demo, act):
     first, again = (visitor.post(f"{MEMBER}{act}/", sent(page)) for _ in range(2))
     operation = Operation.objects.get()
     assert (operation.kind, operation.via) == (act, "form")
-    assert first.leads_to == again.leads_to == f"/operations/{operation.pk}/"
+    assert first.redirect_url == again.redirect_url == f"/operations/{operation.pk}/"
 
 
 def test_a_removal_says_what_is_left_and_wants_a_yes_to_an_even_size(visitor, demo):
@@ -79,7 +79,7 @@ def test_a_removal_says_what_is_left_and_wants_a_yes_to_an_even_size(visitor, de
     assert "More failures survived 1 0 0" in page.text
     assert visitor.post(f"{MEMBER}remove/", sent(page)).status == 422
     done = visitor.post(f"{MEMBER}remove/", sent(page) | {"accept": "size_even"})
-    assert done.leads_to.startswith("/operations/")
+    assert done.redirect_url.startswith("/operations/")
 
 
 def test_without_a_quorum_the_name_of_the_cluster_is_typed(visitor, docker):
@@ -98,7 +98,9 @@ def test_a_size_is_chosen_and_its_plan_shown(visitor, demo):
     page = visitor.get("/clusters/demo/resize/?size=7")
     assert "Voters 3 6 7" in page.text or "Voters 3 4 7" in page.text
     assert page.root.one("input", name="size", value="7").has("checked")
-    assert visitor.post("/clusters/demo/resize/", sent(page) | {"size": "7"}).leads_to
+    assert visitor.post(
+        "/clusters/demo/resize/", sent(page) | {"size": "7"}
+    ).redirect_url
     assert Cluster.objects.get().members.count() == 7
 
 
@@ -127,7 +129,7 @@ def test_options_are_first_as_they_are_then_the_plan_is_shown(visitor, demo):
     page = visitor.get(path, **asked)
     assert page.root.one("button", cls="primary").text == "Change the options"
     assert page.root.one("input", name="options.max_wals")["value"] == "3"
-    assert visitor.post(path, sent(page) | asked).leads_to
+    assert visitor.post(path, sent(page) | asked).redirect_url
     assert Operation.objects.get().request["options"] == {
         "log_level": "warn",
         "max_wals": 3,
@@ -149,7 +151,7 @@ def test_containers_are_first_as_they_are_and_only_what_differs_changes(visitor,
     }
     page = visitor.get(path, **asked)
     assert page.root.one("button", cls="primary").text == "Change the options"
-    assert visitor.post(path, sent(page) | asked).leads_to
+    assert visitor.post(path, sent(page) | asked).redirect_url
     assert Operation.objects.get().request["container"] == {
         "image": "mirror.test/etcd:v3.6.17",
         "labels": {"team": "billing", "old": None, "new": "a=b, c"},
@@ -169,9 +171,9 @@ def test_a_warning_about_an_image_can_be_accepted(visitor, demo):
     asked = {"options.log_level": "", "image": "mirror.test/etcd:stable"}
     page = visitor.get(path, **asked)
     assert page.root.one("input", name="accept")["value"] == "image_release_untold"
-    assert not visitor.post(path, sent(page) | asked).leads_to
+    assert not visitor.post(path, sent(page) | asked).redirect_url
     accepted = {"accept": "image_release_untold"}
-    assert visitor.post(path, sent(page) | asked | accepted).leads_to
+    assert visitor.post(path, sent(page) | asked | accepted).redirect_url
 
 
 def test_processes_are_asked_nothing_of_containers(visitor, docker):

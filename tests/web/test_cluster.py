@@ -223,7 +223,7 @@ def test_automatic_repair_is_paused_and_resumed(visitor, docker):
     page = visitor.post(
         "/clusters/demo/automatic-repair/", hands_off="on", generation="1"
     )
-    assert page.leads_to == "/clusters/demo/"
+    assert page.redirect_url == "/clusters/demo/"
     shown = visitor.get("/clusters/demo/settings/")
     assert "Automatic repair of demo is paused." in shown.text
     assert "Automatic repair is paused The panel monitors" in shown.text
@@ -261,7 +261,7 @@ def test_another_id_is_accepted_on_the_page_that_shows_it(visitor, docker):
     page = visitor.post("/clusters/demo/accept-id/", cluster_id="def")
     assert page.status == 409
     page = visitor.post("/clusters/demo/accept-id/", cluster_id="abc")
-    assert page.leads_to == "/clusters/demo/"
+    assert page.redirect_url == "/clusters/demo/"
     shown = visitor.get("/clusters/demo/")
     assert "The ID abc of demo is accepted" in shown.text
     assert not shown.root.all("form", action="/clusters/demo/accept-id/")
@@ -273,7 +273,7 @@ def test_another_id_is_accepted_on_the_page_that_shows_it(visitor, docker):
 def test_older_data_are_accepted_where_the_page_tells_of_them(visitor, docker, serving):
     cluster = builders.cluster_row("demo", etcd_id="123")
     fell = Reached(revision=4711, fell_to=12)
-    anew = Concern(code=Code.DATA_ANEW, what=say("They went back."))
+    anew = Concern(code=Code.DATA_RESET, what=say("They went back."))
     judged = verdict(builders.members_now(["started"] * 3, serving), (anew,))
     facts = judged.as_json() | fell.as_facts()
     Observation.keep(judged.state, facts, cluster=cluster)
@@ -282,7 +282,7 @@ def test_older_data_are_accepted_where_the_page_tells_of_them(visitor, docker, s
     assert form.one("button").text == "Accept this data"
     posted = form.one("input", name="cluster_id").get("value")
     page = visitor.post("/clusters/demo/accept-id/", cluster_id=posted)
-    assert page.leads_to == "/clusters/demo/"
+    assert page.redirect_url == "/clusters/demo/"
     shown = visitor.get("/clusters/demo/")
     assert "The ID 123 of demo is accepted with its data" in shown.text
     assert not shown.root.all("form", action="/clusters/demo/accept-id/")

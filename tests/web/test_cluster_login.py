@@ -44,7 +44,7 @@ def refused(code, text, *, is_away=False):
 
 
 def observe(cluster, **said):
-    has_login = "is_let_in" in said
+    has_login = "is_authenticated" in said
     notes = tuple(login_concerns(each(**said), has_login=has_login, is_lost=False))
     judged = verdict(builders.members_now(["started"] * 3, 3), notes)
     assert judged.state == ClusterState.HEALTHY
@@ -55,7 +55,7 @@ def test_it_is_offered_where_the_page_says_that_one_is_wanted(visitor, cluster, 
     observe(cluster, wants_login=True)
     note = visitor.get("/clusters/a/").root.one("div", **{"data-key": "auth_on"})
     assert note.one("a")["href"] == PATH
-    observe(cluster, wants_login=True, is_let_in=True)
+    observe(cluster, wants_login=True, is_authenticated=True)
     card = visitor.get(SECURITY).root.id("credentials")
     assert card.one("div", **{"data-key": "logged_in"})
     assert card.one("a")["href"] == PATH
@@ -71,7 +71,7 @@ def test_a_login_that_etcd_takes_is_kept(visitor, worker):
     assert page.root.id("id_user").get("value") == "root"
     assert "Your account" in page.text
     page = visitor.post(PATH, user="root", password="hunter2")
-    assert page.leads_to == SECURITY
+    assert page.redirect_url == SECURITY
     assert "connects to a as root" in visitor.get(SECURITY).text
     assert "hunter2" not in visitor.get(PATH).html
     assert Cluster.objects.get().login == Login(user="root", password="hunter2")
@@ -96,7 +96,7 @@ def test_one_that_nobody_can_try_has_to_be_accepted(visitor, worker):
     assert "Nobody answers." in page.text
     accepted = page.root.one("input", name="accept")["value"]
     page = visitor.post(PATH, user="root", password="b", accept=accepted)
-    assert page.leads_to == SECURITY
+    assert page.redirect_url == SECURITY
     assert Cluster.objects.get().login
 
 
@@ -105,5 +105,5 @@ def test_one_whose_key_is_lost_is_told_and_forgotten(ann, cluster, settings):
     settings.SECRET_KEY = "another key" * 9
     visitor = Visitor(ann)
     assert "secret key has changed" in visitor.get(PATH).text
-    assert visitor.post("/clusters/a/credentials/remove/").leads_to == SECURITY
+    assert visitor.post("/clusters/a/credentials/remove/").redirect_url == SECURITY
     assert not Cluster.objects.get().sealed_login

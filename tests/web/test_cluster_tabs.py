@@ -106,7 +106,7 @@ def test_a_setting_is_saved_from_a_page_that_predates_another_change(
     form = visitor.get(TABS["Settings"]).root.one("form", action=path)
     hidden = {each["name"]: each["value"] for each in form.all("input")}
     Cluster.objects.update(generation=7)
-    assert visitor.post(path, hidden | values).leads_to == TABS["Settings"]
+    assert visitor.post(path, hidden | values).redirect_url == TABS["Settings"]
     assert getattr(Cluster.objects.get(), field) == expected
 
 

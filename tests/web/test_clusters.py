@@ -239,7 +239,7 @@ def test_one_failure_is_dismissed_and_the_list_stays_as_it_was(visitor, mixed):
     form = page.root.one("form", action=f"/operations/{first.pk}/dismiss/")
     (where,) = form.all("input", name="next")
     answer = visitor.post(form["action"], next=where["value"])
-    assert answer.leads_to == "/?sort=-name"
+    assert answer.redirect_url == "/?sort=-name"
     assert "1 operation failed" in visitor.get("/").text
 
 
@@ -249,7 +249,7 @@ def test_all_failures_are_dismissed_for_everybody(visitor, bob):
     form = visitor.get("/").root.one("form", action="/operations/dismiss/")
     answers = {field["name"]: field["value"] for field in form.all("input")}
     failed("new")
-    assert visitor.post(form["action"], answers).leads_to == "/"
+    assert visitor.post(form["action"], answers).redirect_url == "/"
     line = Visitor(bob).get("/").root.id("failures")
     assert "1 operation failed" in line.text
     assert "new" in line.text
@@ -263,7 +263,7 @@ def test_dismissing_nothing_is_not_found(visitor, newest):
 def test_a_form_never_leads_elsewhere(visitor):
     gone = failed()
     path = f"/operations/{gone.pk}/dismiss/"
-    assert visitor.post(path, next="https://elsewhere.test/").leads_to == "/"
+    assert visitor.post(path, next="https://elsewhere.test/").redirect_url == "/"
 
 
 @pytest.mark.parametrize("path", ["/", "/operations/", "/hosts/", "/clusters/demo/"])

@@ -95,7 +95,7 @@ def test_an_edit_after_the_plan_is_shown_before_it_runs(
     assert shown in page.root.id("setting-changes").text
     first, again = (submit(visitor, page, path) for _ in range(2))
     operation = Operation.objects.get()
-    assert first.leads_to == again.leads_to == f"/operations/{operation.pk}/"
+    assert first.redirect_url == again.redirect_url == f"/operations/{operation.pk}/"
     assert {name: operation.request[name] for name in runs} == runs
 
 

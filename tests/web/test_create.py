@@ -12,7 +12,7 @@ pytestmark = pytest.mark.usefixtures("docker")
 def test_a_filled_in_form_becomes_an_operation(visitor):
     page = visitor.create(name="demo")
     operation = Operation.objects.get()
-    assert (page.status, page.leads_to) == (302, f"/operations/{operation.pk}/")
+    assert (page.status, page.redirect_url) == (302, f"/operations/{operation.pk}/")
     assert (operation.kind, operation.cluster_name) == ("create", "demo")
     assert (operation.actor_name, operation.via) == ("ann", "form")
     assert operation.cluster.to_spec().members[0].client_port == FIRST_CLIENT_PORT
@@ -165,7 +165,7 @@ def test_sent_twice_it_is_one_operation(visitor):
     answers = visitor.answers(name="demo")
     first = visitor.post("/clusters/new/", answers)
     second = visitor.post("/clusters/new/", answers)
-    assert first.leads_to == second.leads_to
+    assert first.redirect_url == second.redirect_url
     assert Operation.objects.count() == 1
 
 
@@ -173,7 +173,7 @@ def test_sent_twice_with_named_ports_it_is_one_operation(visitor):
     ports = {"client_ports": "21001-21003", "peer_ports": "22001-22003"}
     answers = visitor.answers(name="demo", **ports)
     first = visitor.post("/clusters/new/", answers)
-    assert visitor.post("/clusters/new/", answers).leads_to == first.leads_to
+    assert visitor.post("/clusters/new/", answers).redirect_url == first.redirect_url
 
 
 def test_a_form_that_was_sent_and_then_changed_gets_a_new_key(visitor):

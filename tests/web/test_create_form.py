@@ -218,7 +218,7 @@ def test_settings_are_open_when_a_create_that_had_some_is_changed(visitor, docke
         visitor.create(name=n, **c)
         for n, c in (("plain", {}), ("own", {"network": "shared"}))
     )
-    ids = [page.leads_to.split("/")[2] for page in (plain, own)]
+    ids = [page.redirect_url.split("/")[2] for page in (plain, own)]
     pages = [visitor.get("/clusters/new/", **{"from": i}) for i in ids]
     assert [settings_open(page) for page in pages] == [False, True]
 

@@ -44,7 +44,7 @@ def test_with_the_name_an_operation_begins(visitor, docker):
     operation = Operation.objects.get()
     assert operation.kind == "delete"
     assert (operation.actor_name, operation.via) == ("ann", "form")
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
 
 
 def test_pressed_twice_it_is_one_operation(visitor, docker):
@@ -55,7 +55,7 @@ def test_pressed_twice_it_is_one_operation(visitor, docker):
     }
     first = visitor.post("/clusters/demo/delete/", sent, confirm="demo")
     second = visitor.post("/clusters/demo/delete/", sent, confirm="demo")
-    assert first.leads_to == second.leads_to
+    assert first.redirect_url == second.redirect_url
     assert Operation.objects.count() == 1
 
 
@@ -80,7 +80,7 @@ def test_while_it_is_created_the_create_is_cancelled_and_the_page_says_so(
     page = visitor.post("/clusters/demo/delete/", confirm="demo", generation="1")
     create.refresh_from_db()
     assert create.cancel_requested_at
-    assert page.leads_to == f"/operations/{create.pk}/"
+    assert page.redirect_url == f"/operations/{create.pk}/"
 
 
 def test_while_it_is_repaired_the_page_tells_who_does_what(visitor, docker):

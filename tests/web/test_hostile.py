@@ -146,4 +146,4 @@ def test_payloads_in_an_address_come_back_as_text(visitor, docker, payload):
 
 def test_nobody_is_sent_elsewhere_by_a_switch(visitor):
     for target in ("https://evil.example/", "//evil.example/", "javascript:alert(1)"):
-        assert visitor.post("/theme/", theme="dark", next=target).leads_to == "/"
+        assert visitor.post("/theme/", theme="dark", next=target).redirect_url == "/"

@@ -87,7 +87,7 @@ def test_another_engine_is_accepted_by_a_button(visitor):
     (form,) = card(visitor, "docker").all("form")
     assert "Accept the new engine" in form.text
     answer = visitor.post(form["action"])
-    assert answer.leads_to == "/hosts/"
+    assert answer.redirect_url == "/hosts/"
     host.refresh_from_db()
     assert host.engine_id == ""
 

@@ -95,7 +95,7 @@ def test_what_is_not_understood_is_said_and_left_out(preview, asked):
 def test_a_file_becomes_an_operation(visitor, asked):
     page = visitor.post("/clusters/import/", asked)
     operation = Operation.objects.get()
-    assert (page.status, page.leads_to) == (302, f"/operations/{operation.pk}/")
+    assert (page.status, page.redirect_url) == (302, f"/operations/{operation.pk}/")
     spec = Cluster.objects.get().to_spec()
     assert (spec.name, spec.version) == ("orders", "3.6.17")
     assert [member.client_port for member in spec.members] == [21001, 21002, 21003]
@@ -258,7 +258,7 @@ def test_sent_twice_it_is_one_operation(visitor, asked):
     key = visitor.get("/clusters/import/").root.one("input", name="key")["value"]
     first = visitor.post("/clusters/import/", asked, key=key)
     second = visitor.post("/clusters/import/", asked, key=key)
-    assert first.leads_to == second.leads_to
+    assert first.redirect_url == second.redirect_url
     assert Operation.objects.count() == 1
 
 

@@ -38,7 +38,7 @@ def addresses():
 @pytest.mark.parametrize("method", ["get", "post"])
 def test_a_stranger_is_sent_to_the_login(stranger, path, method):
     page = getattr(stranger, method)(path)
-    assert (page.status, page.leads_to.split("?")[0]) == (302, "/accounts/login/")
+    assert (page.status, page.redirect_url.split("?")[0]) == (302, "/accounts/login/")
 
 
 def test_a_stranger_changes_nothing(stranger, docker):
@@ -67,7 +67,7 @@ def test_login_leads_to_the_page_that_was_asked_for(stranger, ann):
         password="a long enough one",
         next="/hosts/",
     )
-    assert page.leads_to == "/hosts/"
+    assert page.redirect_url == "/hosts/"
 
 
 def test_logging_out_is_one_press(visitor):
@@ -103,5 +103,5 @@ def test_a_password_can_be_changed(visitor, ann):
         new_password1="another long one",
         new_password2="another long one",
     )
-    assert page.leads_to == "/accounts/password/done/"
+    assert page.redirect_url == "/accounts/password/done/"
     assert "Password changed" in visitor.get("/accounts/password/done/").text

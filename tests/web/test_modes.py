@@ -111,13 +111,13 @@ def test_one_click_makes_a_store_and_the_answers_come_back(visitor):
     page = visitor.post("/clusters/new/", answers, intent="make_store")
     operation = Operation.objects.get()
     assert page.status == 302
-    assert f"making={operation.pk}" in page.leads_to
+    assert f"making={operation.pk}" in page.redirect_url
     store = Store.objects.get()
     assert (store.name, store.protocol) == ("etcd-discovery", "v2")
     spec = store.cluster.to_spec()
     assert (spec.serves, spec.network, spec.version) == ("v2", "etcd-net", "3.5.36")
     assert (spec.members[0].client_port, spec.members[0].peer_port) == (23790, 23800)
-    back = visitor.get(page.leads_to)
+    back = visitor.get(page.redirect_url)
     assert back.answers["name"] == ["orders"]
     assert back.answers["size"] == ["5"]
     assert back.answers["member_names"] == ["a,b,c,d,e"]
@@ -136,7 +136,7 @@ def test_the_form_goes_on_when_the_store_is_ready(visitor):
     answers = visitor.answers(name="orders", bootstrap="discovery_v2")
     page = visitor.post("/clusters/new/", answers, intent="make_store")
     builders.end(Operation.objects.get())
-    back = visitor.get(page.leads_to)
+    back = visitor.get(page.redirect_url)
     assert "The store etcd-discovery is ready." in back.root.id("store-choice").text
     assert "etcd-discovery" in plan(back)
     assert back.root.id("plan")["data-fingerprint"]
@@ -150,7 +150,7 @@ def test_a_store_that_was_not_made_says_why_and_can_be_made_again(visitor):
     why = builders.say("Port 23790 is in use.").as_json()
     builders.end(Operation.objects.get(), "rejected", explanation=why)
     Cluster.objects.get().delete()
-    back = visitor.get(page.leads_to).root.id("store-choice")
+    back = visitor.get(page.redirect_url).root.id("store-choice")
     assert "could not be created" in back.text
     assert "Port 23790 is in use." in back.text
     assert back.one("button", value="make_store")
@@ -160,7 +160,7 @@ def test_pressed_twice_it_is_one_store(visitor):
     answers = visitor.answers(name="orders", bootstrap="discovery_v3")
     first = visitor.post("/clusters/new/", answers, intent="make_store")
     second = visitor.post("/clusters/new/", answers, intent="make_store")
-    assert first.leads_to == second.leads_to
+    assert first.redirect_url == second.redirect_url
     assert Store.objects.count() == 1
 
 

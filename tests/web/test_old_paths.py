@@ -37,5 +37,5 @@ def test_an_old_path_calls_the_same_view(old, new):
 def test_a_post_to_an_old_path_is_carried_out(visitor, docker):
     builders.cluster_row("demo")
     page = visitor.post("/clusters/demo/hands-off/", hands_off="on", generation="1")
-    assert page.leads_to == "/clusters/demo/"
+    assert page.redirect_url == "/clusters/demo/"
     assert Cluster.objects.get().hands_off

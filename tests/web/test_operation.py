@@ -216,7 +216,7 @@ def test_cancelling_wants_a_second_press_and_says_what_it_does(visitor, docker):
     form = page.root.one("form", action=f"/operations/{operation.pk}/cancel/")
     assert form.parent.parent.tag == "details"
     assert "removes everything it created" in form.parent.text
-    assert visitor.post(form["action"]).leads_to == f"/operations/{operation.pk}/"
+    assert visitor.post(form["action"]).redirect_url == f"/operations/{operation.pk}/"
     again = show(visitor, operation)
     assert "canceling" in again.text
     assert "Cancel the operation" not in again.text
@@ -235,7 +235,7 @@ def test_retrying_is_a_new_operation(visitor, docker):
     old = builders.end(builders.operation_row("demo", "repair"), "failed")
     page = visitor.post(f"/operations/{old.pk}/retry/")
     new = Operation.objects.exclude(pk=old.pk).get()
-    assert page.leads_to == f"/operations/{new.pk}/"
+    assert page.redirect_url == f"/operations/{new.pk}/"
     assert new.via == "form"
 
 
@@ -389,7 +389,7 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
         return [act for act in acts if f"{path}{act}/" in forms]
 
     assert offered() == ["pause", "cancel"]
-    assert visitor.post(f"{path}pause/").leads_to == path
+    assert visitor.post(f"{path}pause/").redirect_url == path
     assert offered() == ["resume", "cancel"]
     assert "pauses before the next member" in show(visitor, operation).text
     operation.steps.filter(target="etcd1").update(state="succeeded")
@@ -401,7 +401,7 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
     assert "Roll back etcd1" in page.text
     shown = page.root.one("input", name="member")["value"]
     assert visitor.post(f"{path}roll-back-member/", member="etcd2").status == 409
-    assert visitor.post(f"{path}roll-back-member/", member=shown).leads_to == path
+    assert visitor.post(f"{path}roll-back-member/", member=shown).redirect_url == path
     assert offered() == ["cancel"]
 
 

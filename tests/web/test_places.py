@@ -22,7 +22,7 @@ def test_without_one_the_page_says_what_that_means(visitor, db):
 def test_a_folder_needs_no_more_than_its_path(visitor, db):
     # What was typed before the choice changed does not count.
     page = visitor.post("/destinations/new/", **FOLDER, region="x", **KEY)
-    assert page.leads_to == "/destinations/"
+    assert page.redirect_url == "/destinations/"
     place = Place.objects.get()
     assert (place.address.region, place.secrets.access_key) == ("", "")
     assert "not checked yet" in visitor.get("/destinations/").text
@@ -49,7 +49,7 @@ def test_why_one_cannot_be_used_is_told_where_snapshots_are(
     page = visitor.post(
         "/destinations/offsite/key/", access_key="id2", secret_key="new"
     )
-    assert page.leads_to == "/destinations/"
+    assert page.redirect_url == "/destinations/"
     assert Place.objects.get().secrets.secret_key == "new"
 
 

@@ -17,7 +17,7 @@ def test_a_theme_is_chosen_from_any_page(visitor, chosen):
     form = visitor.get("/hosts/").root.one("form", action="/theme/")
     assert form.one("button", value=chosen)
     answer = visitor.post("/theme/", theme=chosen, next="/hosts/")
-    assert answer.leads_to == "/hosts/"
+    assert answer.redirect_url == "/hosts/"
     assert theme(visitor.get("/hosts/")) == chosen
 
 

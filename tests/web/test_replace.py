@@ -33,7 +33,7 @@ def test_pressing_the_button_starts_it_once(visitor, demo):
     first, second = visitor.post(PAGE, sent), visitor.post(PAGE, sent)
     operation = Operation.objects.get()
     assert (operation.kind, operation.via) == ("replace", "form")
-    assert first.leads_to == second.leads_to == f"/operations/{operation.pk}/"
+    assert first.redirect_url == second.redirect_url == f"/operations/{operation.pk}/"
 
 
 def test_a_member_that_serves_needs_a_yes(visitor, demo):

@@ -25,7 +25,7 @@ def test_a_cluster_without_one_offers_the_first(visitor, docker):
     assert "No snapshots yet." in card.text
     page = visitor.post("/clusters/a/snapshots/take/")
     operation = Operation.objects.get(kind="snapshot")
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
 
 
 def test_the_newest_stand_on_the_page_of_their_cluster(visitor, kept):
@@ -52,10 +52,11 @@ def test_who_may_only_look_is_offered_no_file(visitor, kept, ann):
 def test_one_is_pinned_and_let_go(visitor, kept):
     path = f"/snapshots/{kept.pk}/pin/"
     assert (
-        visitor.post(path, pinned="on", at="cluster").leads_to == "/clusters/a/backups/"
+        visitor.post(path, pinned="on", at="cluster").redirect_url
+        == "/clusters/a/backups/"
     )
     assert Snapshot.objects.get().pinned
-    assert visitor.post(path, pinned="off").leads_to == "/snapshots/"
+    assert visitor.post(path, pinned="off").redirect_url == "/snapshots/"
     assert not Snapshot.objects.get().pinned
 
 
@@ -63,7 +64,7 @@ def test_a_deletion_is_confirmed_and_says_when_nothing_is_left(visitor, kept):
     path = f"/snapshots/{kept.pk}/delete/"
     assert "This is the only snapshot of this cluster." in visitor.get(path).text
     assert Snapshot.objects.get().deleted_at is None
-    assert visitor.post(path).leads_to == "/snapshots/"
+    assert visitor.post(path).redirect_url == "/snapshots/"
     assert Snapshot.objects.get().deleted_at
 
 
@@ -75,7 +76,7 @@ def test_an_old_cluster_is_offered_a_schedule(visitor, kept):
     form = visitor.get(SCHEDULE)
     assert form.root.id("id_hourly").get("value") == "24"
     answers = {"hours": "1", "hourly": "24", "daily": "7", "weekly": "4"}
-    assert visitor.post(SCHEDULE, answers).leads_to == "/clusters/a/backups/"
+    assert visitor.post(SCHEDULE, answers).redirect_url == "/clusters/a/backups/"
     assert "A snapshot is taken every hour." in visitor.get("/clusters/a/backups/").text
 
 
@@ -94,7 +95,10 @@ def test_what_a_rule_deletes_is_shown_before_and_again_when_it_is_more(
     seen = asked.root.one("input", name="seen").get("value")
     stricter = visitor.post(SCHEDULE, answers, hourly="1", seen=seen)
     assert (stricter.status, SnapshotSchedule.objects.count()) == (422, 0)
-    assert visitor.post(SCHEDULE, answers, seen=seen).leads_to == "/clusters/a/backups/"
+    assert (
+        visitor.post(SCHEDULE, answers, seen=seen).redirect_url
+        == "/clusters/a/backups/"
+    )
     assert SnapshotSchedule.objects.get().hourly == 2
 
 

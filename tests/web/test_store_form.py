@@ -66,7 +66,7 @@ def test_a_filled_in_form_becomes_an_operation(visitor, asked):
         anonymous="on",
     )
     operation = Operation.objects.get()
-    assert page.leads_to == f"/operations/{operation.pk}/"
+    assert page.redirect_url == f"/operations/{operation.pk}/"
     store = Store.objects.get()
     spec = store.cluster.to_spec()
     assert store.anonymous
@@ -126,7 +126,7 @@ def test_sent_twice_it_is_one_store(visitor, asked):
     key = visitor.get("/stores/new/").root.one("input", name="key")["value"]
     first = visitor.post("/stores/new/", asked, key=key)
     second = visitor.post("/stores/new/", asked, key=key)
-    assert first.leads_to == second.leads_to
+    assert first.redirect_url == second.redirect_url
     assert Operation.objects.count() == 1
 
 
@@ -148,7 +148,7 @@ def test_a_store_that_is_there_already_is_remembered(visitor, outside):
         cert="c",
         client_key=PEM,
     )
-    assert (page.status, page.leads_to) == (302, "/stores/prod/")
+    assert (page.status, page.redirect_url) == (302, "/stores/prod/")
     store = Store.objects.get()
     assert (store.protocol, store.member_url) == ("v3", "http://10.1.2.3:2379")
     assert store.panel_url == "http://127.0.0.1:2379"

@@ -116,7 +116,7 @@ def test_the_script_line_names_this_panel(visitor):
 def test_tokens_can_be_given_to_anybody_and_to_those_who_log_in_again(visitor):
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/anonymous/", anonymous="on")
-    assert (page.status, page.leads_to) == (302, "/stores/etcd-discovery/")
+    assert (page.status, page.redirect_url) == (302, "/stores/etcd-discovery/")
     assert Store.objects.get().anonymous
     assert "open to everyone" in visitor.get("/stores/etcd-discovery/").text
     visitor.post("/stores/etcd-discovery/anonymous/", anonymous="off")
@@ -151,7 +151,7 @@ def test_a_size_that_is_none_is_refused(visitor):
 def test_a_look_again_is_asked_of_a_worker(visitor):
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/check/")
-    assert (page.status, page.leads_to) == (302, "/stores/etcd-discovery/")
+    assert (page.status, page.redirect_url) == (302, "/stores/etcd-discovery/")
 
 
 def test_a_store_leads_to_a_form_that_uses_it(visitor):
@@ -173,7 +173,7 @@ def test_a_delete_says_what_will_be_gone_and_wants_the_name(visitor):
     assert page.status == 422
     assert "Type etcd-discovery to confirm" in page.root.id("notes-confirm").text
     page = visitor.post("/stores/etcd-discovery/delete/", confirm="etcd-discovery")
-    assert page.leads_to == f"/operations/{Operation.objects.get().pk}/"
+    assert page.redirect_url == f"/operations/{Operation.objects.get().pk}/"
 
 
 def test_a_store_that_is_needed_is_not_deleted(visitor):
@@ -191,7 +191,7 @@ def test_an_external_store_is_only_forgotten(visitor):
     discovering.external()
     assert "Remove prod from the panel?" in visitor.get("/stores/prod/delete/").text
     page = visitor.post("/stores/prod/delete/", confirm="prod")
-    assert page.leads_to == "/stores/"
+    assert page.redirect_url == "/stores/"
     assert not Store.objects.exists()
 
 
@@ -259,7 +259,7 @@ def test_a_fresh_token_can_be_burnt_and_no_other(visitor):
     assert row(page, str(fresh.pk)).all("form", action=f"/tokens/{fresh.pk}/revoke/")
     assert not row(page, str(used.pk)).all("form")
     page = visitor.post(f"/tokens/{fresh.pk}/revoke/")
-    assert page.leads_to == "/stores/etcd-discovery/"
+    assert page.redirect_url == "/stores/etcd-discovery/"
     assert DiscoveryToken.objects.get(pk=fresh.pk).state == "burnt"
     page = visitor.post(f"/tokens/{used.pk}/revoke/")
     assert page.status == 409

@@ -27,8 +27,8 @@ def test_it_leads_to_what_can_be_done_with_it(visitor, local):
     assert PATH in visitor.get("/snapshots/").html
     page = visitor.post(PATH, name="", file=named(sample()))
     row = Snapshot.objects.get()
-    assert page.leads_to == f"/snapshots/{row.pk}/restore/"
-    page = visitor.get(page.leads_to)
+    assert page.redirect_url == f"/snapshots/{row.pk}/restore/"
+    page = visitor.get(page.redirect_url)
     assert page.root.id("id_name")["value"] == "shop"
     assert page.root.id("id_version")["value"].startswith("3.7.")
     assert "Uploaded on " in page.text
@@ -39,7 +39,7 @@ def test_it_leads_to_what_can_be_done_with_it(visitor, local):
 
 def test_one_with_a_login_is_not_tested_and_says_why(visitor, local):
     page = visitor.post(PATH, name="", file=named(sample("3.6-login")))
-    text = visitor.get(page.leads_to).text
+    text = visitor.get(page.redirect_url).text
     assert "so the panel cannot verify it." in text
     assert "Verify now" not in text
     refused = visitor.post(f"/snapshots/{Snapshot.objects.get().pk}/prove/")
@@ -97,7 +97,7 @@ def test_who_may_only_look_is_not_offered_it(visitor, ann):
 
 
 def test_the_restore_form_raises_a_small_quota_visibly(visitor, docker):
-    path = visitor.post(PATH, name="", file=named(sample())).leads_to
+    path = visitor.post(PATH, name="", file=named(sample())).redirect_url
     row = Snapshot.objects.get()
     row.size = row.manifest["size"] = 3 << 30
     row.save()
@@ -112,7 +112,7 @@ def test_the_restore_form_raises_a_small_quota_visibly(visitor, docker):
 
 
 def test_an_error_in_the_restore_form_keeps_every_choice(visitor, docker):
-    path = visitor.post(PATH, name="", file=named(sample("3.5"))).leads_to
+    path = visitor.post(PATH, name="", file=named(sample("3.5"))).redirect_url
     typed = {"name": "back", "version": "3.6.17", "size": "2", "client_ports": "x"}
     page = visitor.post(path, way="new", accept="size_even", **typed)
     assert "is not a port" in page.notes("client_ports")

@@ -26,7 +26,7 @@ def link_on(page):
 def choose_password(visitor, path, password=LONG):
     shown = visitor.get(path)
     sent = {"new_password1": password, "new_password2": password}
-    return visitor.post(shown.leads_to, sent)
+    return visitor.post(shown.redirect_url, sent)
 
 
 def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger):
@@ -34,10 +34,10 @@ def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger)
     assert "no password yet" in root.get("/users/").text
     weak = choose_password(stranger, path, "short")
     assert "too short" in weak.text
-    assert choose_password(stranger, path).leads_to == "/accounts/login/"
+    assert choose_password(stranger, path).redirect_url == "/accounts/login/"
     assert "The password is set." in stranger.get("/accounts/login/").text
     entered = stranger.post("/accounts/login/", username="eve", password=LONG)
-    assert entered.leads_to == "/"
+    assert entered.redirect_url == "/"
     assert "Viewer" in stranger.get("/account/").text
     again = Visitor().get(path)
     assert "This link has already been used or has expired." in again.text
@@ -69,7 +69,7 @@ def test_name_role_and_login_are_changed_in_one_form(root, ann):
     assert form.one("input", value="change").has("checked")
     assert form.one("input", name="is_active").has("checked")
     page = root.post(path, name="anna", role="look")
-    assert page.leads_to == "/users/"
+    assert page.redirect_url == "/users/"
     ann = User.objects.get(pk=ann.pk)
     assert (ann.username, role_of(ann), ann.is_active) == ("anna", "look", False)
 
@@ -107,7 +107,7 @@ def test_a_user_is_deleted_by_typing_the_name(root, ann):
     assert "1 API token is deleted" in root.get(path).text
     page = root.post(path, confirm="bob")
     assert (page.status, page.notes("confirm")) == (422, "Type ann to confirm.")
-    assert root.post(path, confirm="ann").leads_to == "/users/"
+    assert root.post(path, confirm="ann").redirect_url == "/users/"
     assert not User.objects.filter(username="ann").exists()
 
 
@@ -115,7 +115,7 @@ def test_a_token_of_a_user_is_revoked_from_their_page(root, ann):
     actions.create_token("ann", "ci")
     page = root.get(f"/users/{ann.pk}/")
     link = page.root.one("table").one("a", cls="danger")["href"]
-    assert root.post(link).leads_to == f"/users/{ann.pk}/"
+    assert root.post(link).redirect_url == f"/users/{ann.pk}/"
     assert not ApiToken.objects.exists()
 
 

@@ -75,12 +75,12 @@ class Clusters(ApiView):
         body.is_valid(raise_exception=True)
         if dry_run:
             return self._plan(body)
-        return accepted(actions.create_cluster(self.asker(key), body.as_request()))
+        return accepted(actions.create_cluster(self.get_actor(key), body.as_request()))
 
     def _plan(self, body: CreateBody) -> Response:
         preview = queries.preview_cluster(body.as_request())
         check = actions.start_check(
-            self.asker(), preview.spec, ports_may_move=preview.ports_may_move
+            self.get_actor(), preview.spec, ports_may_move=preview.ports_may_move
         )
         address = reverse("api:check", args=[check.pk])
         return Response({**shown(PlanAnswer, preview), "check": address})
@@ -114,10 +114,10 @@ class Cluster(OneCluster):
         if changes.keys() & OF_THE_MEMBERS:
             options, container = changes.pop("options", {}), take_container(changes)
             wish = Wish(kind=Kind.CONFIGURE, options=options, container=container)
-            actor = self.asker(idempotency_key(request))
+            actor = self.get_actor(idempotency_key(request))
             return accepted(actions.change_members(actor, name, wish, **changes))
         generation = changes.pop("generation", None)
-        actions.change_cluster(self.asker(), name, changes, generation)
+        actions.change_cluster(self.get_actor(), name, changes, generation)
         return Response(shown(ClusterAnswer, queries.cluster_page(name)))
 
     @extend_schema(
@@ -128,7 +128,7 @@ class Cluster(OneCluster):
     )
     def delete(self, request: Request, name: str) -> Response:
         query = asked(request, DeleteQuery)
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         return accepted(actions.delete_cluster(asker, name, **query))
 
 
@@ -164,7 +164,7 @@ class Adopt(OneCluster):
         asked(request, NoQuery)
         body = AdoptBody(data=request.data or {})
         body.is_valid(raise_exception=True)
-        actions.adopt_members(self.asker(), name, **body.validated_data)
+        actions.adopt_members(self.get_actor(), name, **body.validated_data)
         return Response(shown(ClusterAnswer, queries.cluster_page(name)))
 
 
@@ -187,5 +187,5 @@ class AcceptId(OneCluster):
         asked(request, NoQuery)
         body = AcceptIdBody(data=request.data or {})
         body.is_valid(raise_exception=True)
-        actions.accept_cluster_id(self.asker(), name, **body.validated_data)
+        actions.accept_cluster_id(self.get_actor(), name, **body.validated_data)
         return Response(shown(ClusterAnswer, queries.cluster_page(name)))

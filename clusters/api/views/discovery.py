@@ -57,7 +57,7 @@ class Tokens(ApiView):
         body.is_valid(raise_exception=True)
         try:
             token = actions.new_token(
-                self.asker(), **body.validated_data, reached_as=reached_as(request)
+                self.get_actor(), **body.validated_data, reached_as=reached_as(request)
             )
         except NotFoundError as error:
             missing = Problem(field="store", code=error.code, text=error.text)
@@ -94,7 +94,7 @@ class Burn(ApiView):
     )
     def post(self, request: Request, token_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        actions.discard_token(self.asker(), token_id)
+        actions.discard_token(self.get_actor(), token_id)
         return Response(shown(TokenAnswer, queries.token_row(token_id)))
 
 

@@ -45,6 +45,6 @@ class AcceptEngine(ApiView):
     )
     def post(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
-        actions.accept_engine(self.asker(), name)
+        actions.accept_engine(self.get_actor(), name)
         host = next(host for host in queries.host_list() if host.name == name)
         return Response(shown(HostAnswer, host))

@@ -40,7 +40,7 @@ class ClusterLogin(OneCluster):
         asked(request, NoQuery)
         body = LoginBody(data=request.data)
         body.is_valid(raise_exception=True)
-        actions.set_login(self.asker(), name, **body.validated_data)
+        actions.set_login(self.get_actor(), name, **body.validated_data)
         return Response(shown(LoginAnswer, queries.cluster_login(name)))
 
     @extend_schema(
@@ -50,5 +50,5 @@ class ClusterLogin(OneCluster):
     )
     def delete(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
-        actions.forget_login(self.asker(), name)
+        actions.forget_login(self.get_actor(), name)
         return Response(status=status.HTTP_204_NO_CONTENT)

@@ -101,7 +101,7 @@ def _handler(action: ClusterAction) -> Any:
             plan = call.preview()
             errors = by_field(plan.problems)
             return Response({**shown(plan_answer, plan), "errors": errors})
-        return accepted(call.submit(view.asker(idempotency_key(request)), **data))
+        return accepted(call.submit(view.get_actor(idempotency_key(request)), **data))
 
     return handle
 

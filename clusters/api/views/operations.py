@@ -67,7 +67,7 @@ class Cancel(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        return accepted(actions.cancel_operation(self.asker(), operation_id))
+        return accepted(actions.cancel_operation(self.get_actor(), operation_id))
 
 
 class Pause(ApiView):
@@ -84,7 +84,7 @@ class Pause(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        return accepted(actions.pause_operation(self.asker(), operation_id))
+        return accepted(actions.pause_operation(self.get_actor(), operation_id))
 
 
 class Resume(ApiView):
@@ -99,7 +99,7 @@ class Resume(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        return accepted(actions.resume_operation(self.asker(), operation_id))
+        return accepted(actions.resume_operation(self.get_actor(), operation_id))
 
 
 class TakeBack(ApiView):
@@ -115,7 +115,7 @@ class TakeBack(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        return accepted(actions.take_member_back(self.asker(), operation_id))
+        return accepted(actions.take_member_back(self.get_actor(), operation_id))
 
 
 class Dismiss(ApiView):
@@ -129,7 +129,7 @@ class Dismiss(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        dismissed = actions.dismiss_failure(self.asker(), operation_id)
+        dismissed = actions.dismiss_failure(self.get_actor(), operation_id)
         return Response(
             shown(OperationAnswer, queries.operation_progress(dismissed.pk))
         )
@@ -147,5 +147,5 @@ class Retry(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         snapshot = asked(request, RetryQuery)["snapshot"]
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         return accepted(actions.retry_operation(asker, operation_id, snapshot=snapshot))

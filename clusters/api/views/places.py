@@ -46,7 +46,7 @@ class Places(ApiView):
         asked(request, NoQuery)
         body = PlaceBody(data=request.data)
         body.is_valid(raise_exception=True)
-        place = actions.add_place(self.asker(), body.as_request())
+        place = actions.add_place(self.get_actor(), body.as_request())
         return Response(
             shown(PlaceAnswer, queries.place_row(place.name)),
             status.HTTP_201_CREATED,
@@ -76,7 +76,7 @@ class Place(ApiView):
         asked(request, NoQuery)
         body = KeyBody(data=request.data)
         body.is_valid(raise_exception=True)
-        actions.change_key(self.asker(), name, **body.validated_data)
+        actions.change_key(self.get_actor(), name, **body.validated_data)
         return Response(shown(PlaceAnswer, queries.place_row(name)))
 
     @extend_schema(
@@ -87,7 +87,7 @@ class Place(ApiView):
     )
     def delete(self, request: Request, name: str) -> Response:
         query = asked(request, PlaceDeleteQuery)
-        actions.remove_place(self.asker(), name, **query)
+        actions.remove_place(self.get_actor(), name, **query)
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 
@@ -111,7 +111,7 @@ class LookAtPlace(ApiView):
     )
     def post(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
-        actions.look_at_place(self.asker(), name)
+        actions.look_at_place(self.get_actor(), name)
         found = shown(PlaceAnswer, queries.place_row(name))
         return Response(found, status.HTTP_202_ACCEPTED)
 
@@ -132,6 +132,6 @@ class Fetch(ApiView):
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        actions.fetch_snapshot(self.asker(), snapshot_id)
+        actions.fetch_snapshot(self.get_actor(), snapshot_id)
         found = shown(SnapshotAnswer, queries.snapshot_row(snapshot_id))
         return Response(found, status.HTTP_202_ACCEPTED)

@@ -77,7 +77,7 @@ class ClusterSnapshots(OneCluster):
     )
     def post(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         return accepted(actions.take_snapshot(asker, name))
 
 
@@ -105,7 +105,7 @@ class Schedule(OneCluster):
         body.is_valid(raise_exception=True)
         changes = dict(body.validated_data)
         accept = changes.pop("accept", ())
-        actions.change_schedule(self.asker(), name, changes, accept=accept)
+        actions.change_schedule(self.get_actor(), name, changes, accept=accept)
         return Response(shown(ScheduleAnswer, queries.snapshot_schedule(name)))
 
 
@@ -144,7 +144,7 @@ class Snapshot(ApiView):
         asked(request, NoQuery)
         body = SnapshotBody(data=request.data)
         body.is_valid(raise_exception=True)
-        actions.pin_snapshot(self.asker(), snapshot_id, **body.validated_data)
+        actions.pin_snapshot(self.get_actor(), snapshot_id, **body.validated_data)
         return Response(shown(SnapshotAnswer, queries.snapshot_row(snapshot_id)))
 
     @extend_schema(
@@ -155,7 +155,7 @@ class Snapshot(ApiView):
     )
     def delete(self, request: Request, snapshot_id: uuid.UUID) -> Response:
         accept = asked(request, SnapshotDeleteQuery)["accept"].split(",")
-        actions.delete_snapshot(self.asker(), snapshot_id, accept=accept)
+        actions.delete_snapshot(self.get_actor(), snapshot_id, accept=accept)
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 
@@ -173,7 +173,7 @@ class Prove(ApiView):
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
         asked(request, NoQuery)
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         return accepted(actions.prove_snapshot(asker, snapshot_id))
 
 
@@ -194,7 +194,7 @@ class Restore(ApiView):
         body = RestoreBody(data=request.data)
         body.is_valid(raise_exception=True)
         how = body.validated_data
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         settings = body.new_cluster_settings()
         if how["in_place"]:
             names = ("confirm", "raise_revision", "accept")
@@ -222,7 +222,7 @@ class UndoRestore(OneCluster):
         asked(request, NoQuery)
         body = UndoBody(data=request.data)
         body.is_valid(raise_exception=True)
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         return accepted(actions.undo_restore(asker, name, **body.validated_data))
 
 
@@ -242,7 +242,7 @@ class Recover(OneCluster):
         asked(request, NoQuery)
         body = RecoverBody(data=request.data)
         body.is_valid(raise_exception=True)
-        asker = self.asker(idempotency_key(request))
+        asker = self.get_actor(idempotency_key(request))
         return accepted(actions.recover_cluster(asker, name, **body.validated_data))
 
 
@@ -265,7 +265,7 @@ class File(ApiView):
     )
     def get(self, request: Request, snapshot_id: uuid.UUID) -> StreamingHttpResponse:
         asked(request, NoQuery)
-        found = actions.open_snapshot(self.asker(), snapshot_id)
+        found = actions.open_snapshot(self.get_actor(), snapshot_id)
         headers = {
             "Content-Disposition": f'attachment; filename="{found.name}"',
             "Content-Length": str(found.size),

@@ -57,9 +57,9 @@ class Stores(ApiView):
         body.is_valid(raise_exception=True)
         wanted = body.as_request()
         if not wanted.is_external:
-            operation = actions.create_managed_store(self.asker(key), wanted)
+            operation = actions.create_managed_store(self.get_actor(key), wanted)
             return accepted(operation)
-        store = actions.add_external_store(self.asker(), wanted)
+        store = actions.add_external_store(self.get_actor(), wanted)
         return Response(
             shown(StoreAnswer, queries.store_page(store.name)),
             status.HTTP_201_CREATED,
@@ -76,7 +76,7 @@ class OneStore(ApiView):
             text = say("There is no such discovery store.")
             raise NotFoundError(text, code="no_such_store")
 
-    def shown(self, name: str) -> dict[str, Any]:
+    def serialize_store(self, name: str) -> dict[str, Any]:
         """The store as far as who asks may see it."""
         found = visible_store(queries.store_page(name), self.request.user)
         return shown(StoreAnswer, found)
@@ -92,7 +92,7 @@ class Store(OneStore):
     )
     def get(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
-        return Response(self.shown(name))
+        return Response(self.serialize_store(name))
 
     @extend_schema(
         operation_id="change_store",
@@ -104,8 +104,8 @@ class Store(OneStore):
         asked(request, NoQuery)
         body = StoreChangeBody(data=request.data)
         body.is_valid(raise_exception=True)
-        actions.change_store(self.asker(), name, **body.validated_data)
-        return Response(self.shown(name))
+        actions.change_store(self.get_actor(), name, **body.validated_data)
+        return Response(self.serialize_store(name))
 
     @extend_schema(
         operation_id="delete_store",
@@ -125,7 +125,7 @@ class Store(OneStore):
     )
     def delete(self, request: Request, name: str) -> Response:
         query = asked(request, StoreDeleteQuery)
-        operation = actions.delete_store(self.asker(), name, **query)
+        operation = actions.delete_store(self.get_actor(), name, **query)
         if operation is None:
             return Response(status=status.HTTP_204_NO_CONTENT)
         return accepted(operation)
@@ -151,6 +151,6 @@ class Look(OneStore):
     )
     def post(self, request: Request, name: str) -> Response:
         asked(request, NoQuery)
-        actions.look_at_store(self.asker(), name)
-        found = self.shown(name)
+        actions.look_at_store(self.get_actor(), name)
+        found = self.serialize_store(name)
         return Response(found, status.HTTP_202_ACCEPTED)

@@ -121,10 +121,12 @@ class Import(ApiView):
         view = body.read()
         accept = tuple(body.validated_data["accept"])
         if dry_run:
-            return Response(self._tried(view, accept))
-        return accepted(actions.import_cluster(self.asker(key), view, accept=accept))
+            return Response(self._dry_run(view, accept))
+        return accepted(
+            actions.import_cluster(self.get_actor(key), view, accept=accept)
+        )
 
-    def _tried(self, view: ImportView, accept: tuple[str, ...]) -> dict[str, Any]:
+    def _dry_run(self, view: ImportView, accept: tuple[str, ...]) -> dict[str, Any]:
         """Everything that was understood, also when it can not be created so."""
         problems, preview, wanted = view.problems, None, view.request
         if wanted is not None:
@@ -139,12 +141,12 @@ class Import(ApiView):
             "problems": by_field(problems),
             "request": wanted and _body(wanted),
             "plan": preview and shown(PlanAnswer, preview),
-            "check": preview and self._check(preview),
+            "check": preview and self._start_check(preview),
         }
 
-    def _check(self, preview: PlanPreview) -> str:
+    def _start_check(self, preview: PlanPreview) -> str:
         check = actions.start_check(
-            self.asker(), preview.spec, ports_may_move=preview.ports_may_move
+            self.get_actor(), preview.spec, ports_may_move=preview.ports_may_move
         )
         return reverse("api:check", args=[check.pk])
 

@@ -54,7 +54,7 @@ class Snapshots(snapshots.Snapshots):
         query = asked(request, UploadQuery)
         name = query["name"]
         size = int(request.META.get("CONTENT_LENGTH") or 0)
-        with actions.upload_snapshot(self.asker(), name=name, size=size) as upload:
+        with actions.upload_snapshot(self.get_actor(), name=name, size=size) as upload:
             while piece := request.read(_PIECE_BYTES):
                 upload.write(piece)
             row = upload.keep(accept=[query["accept"]] if "accept" in query else [])

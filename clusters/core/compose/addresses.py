@@ -45,7 +45,7 @@ def note_addresses(
                 url=url,
                 old=shown(old),
             )
-            notes.change(service.name, "--advertise-client-urls", text)
+            notes.note_changed(service.name, "--advertise-client-urls", text)
 
 
 def host_name(peer: Peer, meeting: Meeting) -> str:
@@ -77,12 +77,12 @@ def read_aliases(
         kept = [name for name in free if is_alias(name)][:MOST]
         for name in lost:
             text = say("{name} is now the name of another member.", name=shown(name))
-            notes.change(service.name, "", text)
+            notes.note_changed(service.name, "", text)
         if kept:
             text = say(
                 "Other containers can also reach it as {names}.", names=", ".join(kept)
             )
-            notes.understand(service.name, "", text)
+            notes.note_imported(service.name, "", text)
             found[peer.name] = tuple(kept)
     return found
 
@@ -101,7 +101,7 @@ def _note_names(peer: Peer, host: str, meeting: Meeting, notes: Notes) -> None:
         notes.ignore(service.name, "dns")
     if service.host_name not in {"", host}:
         text = say("Its hostname is {name}.", name=host)
-        notes.change(service.name, "hostname", text)
+        notes.note_changed(service.name, "hostname", text)
 
 
 def _note_peer_url(service: str, old: list[str], url: Text | str, notes: Notes) -> None:
@@ -113,7 +113,7 @@ def _note_peer_url(service: str, old: list[str], url: Text | str, notes: Notes) 
         url=url,
         old=shown(old),
     )
-    notes.change(service, "--initial-advertise-peer-urls", text)
+    notes.note_changed(service, "--initial-advertise-peer-urls", text)
 
 
 def _at(ports: Sequence[int], index: int) -> int:

@@ -27,7 +27,7 @@ class App:
 
 def note_left_out(others: Iterable[str], notes: Notes) -> None:
     for name in others:
-        notes.change(name, "", _LEFT_OUT)
+        notes.note_changed(name, "", _LEFT_OUT)
 
 
 class Apps:
@@ -45,7 +45,7 @@ class Apps:
         self.request = request
         self.notes = notes
         self.network = request.network or network_name(request.name)
-        self.asking = Asking(members, request.member_aliases)
+        self.finder = Asking(members, request.member_aliases)
 
     def read(self, others: Mapping[str, Mapping[str, object]]) -> tuple[App, ...]:
         """Say of each service how it goes on; those that have to join the network."""
@@ -56,28 +56,28 @@ class Apps:
         )
 
     def _must_join(self, name: str, body: Mapping[str, object]) -> bool:
-        sharing = self._shared(body)
-        asked = self.asking.of(body)
-        if asked is None and self._is_near(body):
-            asked = self.asking.perhaps(body)
+        sharing = self._shared_network_advice(body)
+        asked = self.finder.find(body)
+        if asked is None and self._shares_network(body):
+            asked = self.finder.guess(body)
         if sharing is not None:
             way, must_join = sharing, False
         elif asked is not None:
-            way, must_join = self._way(body, asked)
+            way, must_join = self._connection_advice(body, asked)
         else:
             note_left_out([name], self.notes)
             return False
         text = say("{left_out} {way}", left_out=_LEFT_OUT, way=way)
-        self.notes.change(name, "", text)
+        self.notes.note_changed(name, "", text)
         if must_join and body.get("network_mode"):
             text = say("Remove it: a service has either a mode or networks.")
-            self.notes.change(name, "network_mode", text)
-        self._note_waiting(name, body)
+            self.notes.note_changed(name, "network_mode", text)
+        self._note_dependencies(name, body)
         if asked is not None and sharing is None:
             self._note_port(name, asked)
         return must_join
 
-    def _is_near(self, body: Mapping[str, object]) -> bool:
+    def _shares_network(self, body: Mapping[str, object]) -> bool:
         """Whether it has a network in common with a member, and so may ask it."""
         if body.get("network_mode"):
             return False
@@ -85,10 +85,10 @@ class Apps:
         theirs = [peer.service.networks for peer in self.members]
         return any(own & {*(n.existing + n.own or (DEFAULT,))} for n in theirs)
 
-    def _shared(self, body: Mapping[str, object]) -> Text | None:
+    def _shared_network_advice(self, body: Mapping[str, object]) -> Text | None:
         """For a service that was in the network of a member's own container."""
         kind, _, name = str(body.get("network_mode") or "").partition(":")
-        peer = self.asking.owner(name) if kind in {"service", "container"} else None
+        peer = self.finder.owner(name) if kind in {"service", "container"} else None
         if peer is None or not self.notes.capabilities.containers:
             return None
         return say(
@@ -98,24 +98,26 @@ class Apps:
             name=instance_name(self.request.name, peer.name),
         )
 
-    def _way(self, body: Mapping[str, object], asked: Asked) -> tuple[Text, bool]:
+    def _connection_advice(
+        self, body: Mapping[str, object], asked: Asked
+    ) -> tuple[Text, bool]:
         """How it reaches the cluster, and whether it has to join the network for it."""
-        way, must_join = self._certain_way(body, asked)
+        way, must_join = self._direct_advice(body, asked)
         if asked.is_certain:
             return way, must_join
         unsaid = say("The file does not show whether it uses etcd.")
         return say("{unsaid} {way}", unsaid=unsaid, way=way), must_join
 
-    def _certain_way(
+    def _direct_advice(
         self, body: Mapping[str, object], asked: Asked
     ) -> tuple[Text, bool]:
         if not self.notes.capabilities.networks or body.get("network_mode") == "host":
             text = say(
                 "With network_mode: host it reaches the cluster at {url}.",
-                url=self._published(asked.peer),
+                url=self._published_url(asked.peer),
             )
             return text, False
-        url = f"http://{self._kept(asked)}:{CLIENT_PORT}"
+        url = f"http://{self._reachable_name(asked)}:{CLIENT_PORT}"
         known = {existing_name(key, self.document) for key in keys_of(body)}
         if self.request.network and self.request.network in known:
             text = say(
@@ -131,13 +133,13 @@ class Apps:
         )
         return text, True
 
-    def _kept(self, asked: Asked) -> str:
+    def _reachable_name(self, asked: Asked) -> str:
         """The name that it knows, when the member still has it."""
         aliases = self.request.member_aliases.get(asked.peer.name, ())
         kept = asked.name.lower() in {alias.lower() for alias in aliases}
         return asked.name if kept else asked.peer.name
 
-    def _published(self, peer: Peer) -> Text | str:
+    def _published_url(self, peer: Peer) -> Text | str:
         """Where the host finds the member."""
         address = self.request.bind_address
         address = LOOPBACK if address == ANY_ADDRESS else address
@@ -154,9 +156,9 @@ class Apps:
             port=asked.port,
             inside=CLIENT_PORT,
         )
-        self.notes.change(name, "", text)
+        self.notes.note_changed(name, "", text)
 
-    def _note_waiting(self, name: str, body: Mapping[str, object]) -> None:
+    def _note_dependencies(self, name: str, body: Mapping[str, object]) -> None:
         """Compose starts no service that waits for one that is gone."""
         members = {peer.service.name for peer in self.members}
         for key in _WAITING:
@@ -169,4 +171,4 @@ class Apps:
                     "file.",
                     names=shown(gone),
                 )
-                self.notes.change(name, key, text)
+                self.notes.note_changed(name, key, text)

@@ -53,7 +53,7 @@ class Asking:
     def owner(self, name: str) -> Peer | None:
         return self._owners.get(name.lower())
 
-    def of(self, body: Mapping[str, object]) -> Asked | None:
+    def find(self, body: Mapping[str, object]) -> Asked | None:
         """The first one that it names, better with a port than without."""
         words = [fill(word).text for key in _SAYING for word in _words(body.get(key))]
         found = [
@@ -74,7 +74,7 @@ class Asking:
             return Asked(peer=self._first, name=self._first.service.name)
         return None
 
-    def perhaps(self, body: Mapping[str, object]) -> Asked | None:
+    def guess(self, body: Mapping[str, object]) -> Asked | None:
         """For one that may say it elsewhere: in its own program, or in a file."""
         volumes = body.get("volumes")
         mounted = volumes if isinstance(volumes, list) else ()

@@ -67,10 +67,10 @@ def read_options(members: Sequence[Peer], notes: Notes) -> dict[str, str | int |
                     value=shown(written),
                     taken=shown(taken[name]),
                 )
-                notes.change(peer.service.name, option.flag, text)
+                notes.note_changed(peer.service.name, option.flag, text)
             else:
                 text = say("{flag} is {value}.", flag=option.flag, value=shown(written))
-                notes.understand(peer.service.name, option.flag, text)
+                notes.note_imported(peer.service.name, option.flag, text)
     return taken
 
 
@@ -85,19 +85,19 @@ def check_settings(service: Service, notes: Notes) -> None:
                 "With this option, etcd reads all its settings from a "
                 "configuration file, which is not available here."
             )
-            notes.refuse(service.name, key, "compose_config_file", text)
+            notes.reject(service.name, key, "compose_config_file", text)
         elif name == "initial_cluster_state" and _joins(value):
             text = say(
                 "“{value}” joins an existing cluster. An import creates a new one.",
                 value=shown(value),
             )
-            notes.refuse(service.name, key, "compose_state_existing", text)
+            notes.reject(service.name, key, "compose_state_existing", text)
         elif name == "discovery_fallback" and value == "proxy":
             text = say("Members become proxies only if extra members are requested.")
-            notes.change(service.name, key, text)
+            notes.note_changed(service.name, key, text)
         elif name == "enable_v2" and value not in _FALSE:
             text = say("Only discovery stores serve the v2 API.")
-            notes.change(service.name, key, text)
+            notes.note_changed(service.name, key, text)
         elif _is_unread(name, value) and not _is_tls(name, value):
             notes.ignore(service.name, key)
     _check_places(service, notes)
@@ -112,7 +112,7 @@ def _refuse_tls(service: Service, notes: Notes) -> None:
             "settings and change https URLs to http."
         )
         place = ", ".join(key.removeprefix("environment: ") for key in keys)
-        notes.refuse(service.name, place, "compose_tls", text)
+        notes.reject(service.name, place, "compose_tls", text)
 
 
 def _joins(state: str) -> bool:
@@ -151,7 +151,7 @@ def _check_places(service: Service, notes: Notes) -> None:
             path=_DATA_DIR,
             old=shown(data_dir),
         )
-        notes.change(service.name, _key(service, "data_dir"), text)
+        notes.note_changed(service.name, _key(service, "data_dir"), text)
     if service.networks.is_host:
         return
     for name, port in (
@@ -165,4 +165,4 @@ def _check_places(service: Service, notes: Notes) -> None:
                 port=port,
                 old=shown(urls),
             )
-            notes.change(service.name, _key(service, name), text)
+            notes.note_changed(service.name, _key(service, name), text)

@@ -79,7 +79,7 @@ class _Reader:
             words = say(
                 "It does not have the form NAME=value that Docker Compose expects."
             )
-            self._refuse(start, words)
+            self._fail(start, words)
         return name, bool(found and found[2])
 
     def _value(self, start: int) -> str:
@@ -91,13 +91,13 @@ class _Reader:
             self.position = end
             value = self._expanded(start, line.partition(" #")[0].rstrip())
         elif (found := self._take(_QUOTED[mark])) is None:
-            self._refuse(start, say("A quotation mark is not closed."))
+            self._fail(start, say("A quotation mark is not closed."))
         else:
             value = found[1].replace(f"\\{mark}", mark)
             if mark == '"':
                 value = self._expanded(start, _ESCAPE.sub(_letter, value))
         if UNREADABLE in value:
-            self._refuse(start, say("It is not valid UTF-8."))
+            self._fail(start, say("It is not valid UTF-8."))
         return value
 
     def _expanded(self, start: int, value: str) -> str:
@@ -108,11 +108,11 @@ class _Reader:
             unset = dict.fromkeys(fill(put_in(value, self.look_up)).missing, "")
             known = put_in(value, lambda name: unset.get(name, self.look_up(name)))
         except OverflowError:
-            self._refuse(start, say("Its variables expand to too much text."))
+            self._fail(start, say("Its variables expand to too much text."))
         filled = fill(known)
-        return value if filled.is_wrong or filled.missing else filled.text
+        return value if filled.is_invalid or filled.missing else filled.text
 
-    def _refuse(self, start: int, reason: Text) -> NoReturn:
+    def _fail(self, start: int, reason: Text) -> NoReturn:
         line = self.text.count("\n", 0, start) + 1
         text = say("Line {line} of the .env file: {reason}", line=line, reason=reason)
         raise SpecError([Problem(field=FIELD, code="env_file_invalid", text=text)])

@@ -67,7 +67,10 @@ def _supplied(
     repository: str,
 ) -> Supplied:
     fillings = {name: _Filling(look_up) for name in services}
-    bodies = {name: fillings[name].own_words(body) for name, body in services.items()}
+    bodies = {
+        name: fillings[name].interpolate_service(body)
+        for name, body in services.items()
+    }
     ours = _with_kin(
         {n for n, b in bodies.items() if kind_of(n, b, repository) != Kind.OTHER},
         bodies,
@@ -111,7 +114,7 @@ class _Filling:
         self._all = look_up
         self.used: dict[str, str] = {}
 
-    def own_words(self, body: Mapping[str, object]) -> Mapping[str, object]:
+    def interpolate_service(self, body: Mapping[str, object]) -> Mapping[str, object]:
         """What a service says itself. By that it is known: one `.env` is often handed
         to all of them."""
         filled: dict[str, object] = {

@@ -33,7 +33,7 @@ def whole_services(
             "Ignored: a template for {services}, not a member.",
             services=", ".join(users),
         )
-        notes.change(name, "", text)
+        notes.note_changed(name, "", text)
     return {name: body for name, body in whole.items() if name not in patterns}
 
 
@@ -54,7 +54,7 @@ def _whole(
         return body  # the other file is not here: see keys
     if base not in bodies or base in (*seen, name) or len(seen) >= _DEEPEST:
         text = say("There is no service named {name} to extend.", name=shown(base))
-        notes.refuse(name, "extends", "compose_extends", text)
+        notes.reject(name, "extends", "compose_extends", text)
         return {key: value for key, value in body.items() if key != "extends"}
     under = _whole(base, bodies, (*seen, name), notes)
     own = {key: value for key, value in body.items() if key != "extends"}

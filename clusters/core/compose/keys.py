@@ -80,7 +80,7 @@ def note_keys(service: str, body: Mapping[str, object], notes: Notes) -> None:
     """Say of each key of an etcd service what becomes of it."""
     for key, value in body.items():
         if not notes.capabilities.containers and key in _OF_CONTAINERS:
-            notes.change(service, key, _NO_CONTAINER)
+            notes.note_changed(service, key, _NO_CONTAINER)
         elif key not in READ and not key.startswith("x-"):
             _note_key(service, key, value, notes)
     _note_copies(service, body, notes)
@@ -88,12 +88,12 @@ def note_keys(service: str, body: Mapping[str, object], notes: Notes) -> None:
 
 def _note_key(service: str, key: str, value: object, notes: Notes) -> None:
     if key in _LEFT_OUT:
-        notes.change(service, key, _reason(key, notes))
+        notes.note_changed(service, key, _reason(key, notes))
     elif key == "profiles":
         text = say("The service is imported regardless of its profiles.")
-        notes.change(service, key, text)
+        notes.note_changed(service, key, text)
     elif key == "build":
-        notes.change(service, key, say("The panel does not build images."))
+        notes.note_changed(service, key, say("The panel does not build images."))
     elif key == "env_file":
         _not_seen(service, key, value, notes)
     elif key == "extends":
@@ -122,7 +122,7 @@ def note_top_keys(document: Mapping[str, object], notes: Notes) -> None:
             continue
         if key == "version":
             text = say("Ignored: Compose no longer uses it.")
-            notes.change("", key, text)
+            notes.note_changed("", key, text)
         elif key == "include":
             _not_seen("", key, value, notes)
         else:
@@ -148,7 +148,7 @@ def refuse_elsewhere(service: str, value: object, notes: Notes) -> None:
         "file: docker compose config prints it.",
         value=shown(value),
     )
-    notes.refuse(service, "extends", "compose_extends", text)
+    notes.reject(service, "extends", "compose_extends", text)
 
 
 def _note_copies(service: str, body: Mapping[str, object], notes: Notes) -> None:
@@ -159,10 +159,10 @@ def _note_copies(service: str, body: Mapping[str, object], notes: Notes) -> None
             "one service for each member.",
             count=shown(count),
         )
-        notes.refuse(service, "deploy", "compose_replicas", text)
+        notes.reject(service, "deploy", "compose_replicas", text)
     deploy = body.get("deploy", {})
     if not isinstance(deploy, Mapping) or deploy.keys() - {"resources"}:
-        notes.change(service, "deploy", _WATCHED)
+        notes.note_changed(service, "deploy", _WATCHED)
 
 
 def _copies(body: Mapping[str, object]) -> str:

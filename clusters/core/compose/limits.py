@@ -52,10 +52,10 @@ def _limit(service: str, key: str, value: object, notes: Notes) -> str:
     found = (tidy_memory if key == "mem_limit" else tidy_cpus)(filled)
     if filled and not found and not fill(written).missing:
         text = say("“{value}” is not valid here.", value=shown(written))
-        notes.refuse(service, key, "compose_invalid", text)
+        notes.reject(service, key, "compose_invalid", text)
     if found and not _is_enough(key, found):
         text = say("The limit is left out: etcd needs more.")
-        notes.change(service, key, text)
+        notes.note_changed(service, key, text)
         return ""
     return found
 
@@ -98,7 +98,7 @@ def _labels(service: str, written: object, notes: Notes) -> Iterator[tuple[str, 
         filled = fill(as_written("" if value is None else value))
         if filled.missing or fill(name).missing or is_reserved(name):
             text = say("The label {name} is left out.", name=shown(name))
-            notes.change(service, "labels", text)
+            notes.note_changed(service, "labels", text)
         else:
             yield name, filled.text
 
@@ -108,10 +108,10 @@ def _note(service: str, key: str, found: tuple[str, str], notes: Notes) -> None:
     if here == taken:
         if here:
             text = say("{flag} is {value}.", flag=key, value=here)
-            notes.understand(service, key, text)
+            notes.note_imported(service, key, text)
         return
     text = say("All members get the limit of the first one.")
-    notes.change(service, key, text)
+    notes.note_changed(service, key, text)
 
 
 def _note_labels(
@@ -120,10 +120,10 @@ def _note_labels(
     for name in found:
         if name in taken:
             text = say("The containers get the label {name}.", name=shown(name))
-            notes.understand(service, "labels", text)
+            notes.note_imported(service, "labels", text)
         else:
             text = say(
                 "The label {name} is left out: it is not the same for all members.",
                 name=shown(name),
             )
-            notes.change(service, "labels", text)
+            notes.note_changed(service, "labels", text)

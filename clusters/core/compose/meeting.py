@@ -60,7 +60,7 @@ def split_stores(services: Sequence[Service], notes: Notes) -> tuple[Service, ..
                 "store with this name first, or let the import use a new token from "
                 "another store."
             )
-            notes.change(service.name, "", text)
+            notes.note_changed(service.name, "", text)
         else:
             members.append(service)
     return tuple(members)
@@ -80,11 +80,11 @@ def read_meeting(
             text = say(
                 "etcd accepts only one bootstrap mode. Keep one of these settings."
             )
-            notes.refuse(name, "", "compose_modes_differ", text)
+            notes.reject(name, "", "compose_modes_differ", text)
     if len(found) > 1 and all(len(own) < 2 for own in modes.values()):  # noqa: PLR2004
         names = ", ".join(sorted(mode.value for mode in found))
         text = say("The members use different bootstrap modes: {names}.", names=names)
-        notes.refuse("", "", "compose_modes_differ", text)
+        notes.reject("", "", "compose_modes_differ", text)
     if len(found) > 1:
         return Meeting()
     match next(iter(found), BootstrapMode.STATIC):
@@ -160,7 +160,7 @@ def _same(members: Sequence[Peer], setting: str, notes: Notes) -> str:
                 service=first.service.name,
             )
             key = setting.replace("_", "-")
-            notes.refuse(peer.service.name, key, "compose_discovery_differs", text)
+            notes.reject(peer.service.name, key, "compose_discovery_differs", text)
     return value
 
 
@@ -171,13 +171,13 @@ def _by_url(members: Sequence[Peer], notes: Notes) -> Meeting:
     fresh = looks_fresh(url)
     if fresh:
         text = say("Members use the discovery URL {url}.", url=shown(url))
-        _for_all(members, "discovery", notes.understand, text)
+        _for_all(members, "discovery", notes.note_imported, text)
     else:
         text = say(
             "{url} does not contain a token. A new one will be used.",
             url=shown(url),
         )
-        _for_all(members, "discovery", notes.change, text)
+        _for_all(members, "discovery", notes.note_changed, text)
     discovery = DiscoveryRequest(url=url) if fresh else NO_DISCOVERY
     return Meeting(mode=mode, discovery=discovery, url=url, is_fresh_looking=fresh)
 
@@ -194,13 +194,13 @@ def _by_v3(members: Sequence[Peer], version: str, notes: Notes) -> Meeting:
             token=shown(token),
             endpoints=shown(endpoints),
         )
-        _for_all(members, "discovery-token", notes.understand, text)
+        _for_all(members, "discovery-token", notes.note_imported, text)
     else:
         text = say(
             "“{token}” is a placeholder, not a token. A new one will be used.",
             token=token[:80],
         )
-        _for_all(members, "discovery-token", notes.change, text)
+        _for_all(members, "discovery-token", notes.note_changed, text)
     return Meeting(
         mode=BootstrapMode.DISCOVERY_V3,
         discovery=DiscoveryRequest(token=token) if fresh else NO_DISCOVERY,
@@ -214,7 +214,7 @@ def _check_v3(service: Service, version: str, notes: Notes) -> None:
     for name in ("discovery_token", "discovery_endpoints"):
         if not service.settings.get(name):
             text = say("etcd needs both a discovery token and discovery endpoints.")
-            notes.refuse(service.name, name, "compose_discovery_half", text)
+            notes.reject(service.name, name, "compose_discovery_half", text)
     old = Version.parse(version)
     by_variable = {"discovery_token", "discovery_endpoints"}
     if old and old < _V3_SINCE and by_variable & service.settings.by_environment:
@@ -231,14 +231,14 @@ def _by_srv(members: Sequence[Peer], others: Sequence[str], notes: Notes) -> Mee
     service_name = _same(members, "discovery_srv_name", notes)
     token = shared_token(members, notes)
     text = say("Members use the SRV records of {domain}.", domain=shown(domain))
-    _for_all(members, "discovery-srv", notes.understand, text)
+    _for_all(members, "discovery-srv", notes.note_imported, text)
     has_server = any(name in image for image in others for name in _NAME_SERVERS)
     if has_server:
         text = say(
             "The panel runs its own name server for the members instead of the one in "
             "the file."
         )
-        notes.change("", "services", text)
+        notes.note_changed("", "services", text)
     servers = dict.fromkeys(a for p in members for a in p.service.name_servers)
     discovery = DiscoveryRequest(
         domain=domain,

@@ -32,11 +32,11 @@ class Missing:
             services.append(service)
         self._hint = self._hint or hint
 
-    def is_in(self, words: str) -> bool:
+    def is_mentioned_in(self, words: str) -> bool:
         """Whether words speak of it as it is written in the file."""
         return f"${{{self.name}" in words or f"${self.name}" in words
 
-    def is_at(self, services: Iterable[str], key: str) -> bool:
+    def is_missing_at(self, services: Iterable[str], key: str) -> bool:
         """Whether it is missing in one of these places."""
         return not {*services}.isdisjoint(self._services.get(key, ()))
 

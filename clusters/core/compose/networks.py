@@ -39,7 +39,7 @@ def read_networks(
             name=shown(mode),
         )
         if notes.capabilities.networks:
-            notes.change(service, "network_mode", text)
+            notes.note_changed(service, "network_mode", text)
         return Networks()
     top = _top(document)
     written = body.get("networks")
@@ -105,7 +105,7 @@ def _listed(
                 yield str(key), settings if isinstance(settings, Mapping) else {}
         case _:
             text = say("“{value}” is not valid here.", value=shown(written))
-            notes.refuse(service, "networks", "compose_invalid", text)
+            notes.reject(service, "networks", "compose_invalid", text)
 
 
 def _addresses(
@@ -120,7 +120,7 @@ def _addresses(
                 address=shown(settings[key]),
             )
             if notes.capabilities.networks:
-                notes.change(service, "networks", text)
+                notes.note_changed(service, "networks", text)
 
 
 def _aliases(settings: Mapping[str, object]) -> list[str]:

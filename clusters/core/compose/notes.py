@@ -71,10 +71,10 @@ class Notes:
         self._problems: dict[str, Problem] = {}
         self._missing: dict[str, Missing] = {}
 
-    def understand(self, service: str, key: str, text: Text) -> None:
+    def note_imported(self, service: str, key: str, text: Text) -> None:
         self._understood.add(service, key, text)
 
-    def change(self, service: str, key: str, text: Text) -> None:
+    def note_changed(self, service: str, key: str, text: Text) -> None:
         """It will differ from the file, and why."""
         self._changed.add(service, key, text)
 
@@ -91,7 +91,7 @@ class Notes:
         """Not understood, and what follows from it."""
         self._not_understood.add(service, key, text)
 
-    def refuse(self, service: str, key: str, code: str, text: Text) -> None:
+    def reject(self, service: str, key: str, code: str, text: Text) -> None:
         """It stops the import."""
         if len(self._problems) >= _MOST_PROBLEMS:
             return
@@ -101,7 +101,9 @@ class Notes:
         problem = Problem(field=FIELD, code=code, text=whole)
         self._problems.setdefault(str(whole), problem)
 
-    def miss(self, service: str, key: str, variable: str, hint: Text = NOTHING) -> None:
+    def note_missing(
+        self, service: str, key: str, variable: str, hint: Text = NOTHING
+    ) -> None:
         """A variable has no value: it stops the import, once for all its places."""
         if variable in self._missing or len(self._missing) < _MOST_PROBLEMS:
             self._missing.setdefault(variable, Missing(variable)).add(
@@ -110,15 +112,15 @@ class Notes:
 
     @property
     def understood(self) -> tuple[Line, ...]:
-        return self._certain(self._understood)
+        return self._reliable_notes(self._understood)
 
     @property
     def changed(self) -> tuple[Line, ...]:
-        return self._certain(self._changed)
+        return self._reliable_notes(self._changed)
 
     @property
     def not_understood(self) -> tuple[Line, ...]:
-        return self._certain(self._not_understood)
+        return self._reliable_notes(self._not_understood)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
@@ -130,23 +132,25 @@ class Notes:
             *problems,
         )
 
-    def _certain(self, pages: Pages) -> tuple[Line, ...]:
+    def _reliable_notes(self, pages: Pages) -> tuple[Line, ...]:
         """Without what may follow from a value that is not known yet."""
         lines = pages.lines()
         for missing in self._missing.values():
             lines = tuple(
                 line
                 for line in lines
-                if not missing.is_at(line.services, line.key)
-                and not missing.is_in(str(line.text))
+                if not missing.is_missing_at(line.services, line.key)
+                and not missing.is_mentioned_in(str(line.text))
             )
         return lines
 
     def _is_certain(self, code: str, text: Text) -> bool:
-        return code in CERTAIN and not self._is_open(text)
+        return code in CERTAIN and not self._mentions_missing(text)
 
-    def _is_open(self, text: Text) -> bool:
-        return any(missing.is_in(str(text)) for missing in self._missing.values())
+    def _mentions_missing(self, text: Text) -> bool:
+        return any(
+            missing.is_mentioned_in(str(text)) for missing in self._missing.values()
+        )
 
 
 def printable(words: str) -> str:

@@ -82,7 +82,7 @@ def read_own_note(document: Mapping[str, object], notes: Notes) -> OwnNote | Non
         return None
     volume = _text(written, "volume")
     text = say("The panel exported this file. Its bootstrap mode is {mode}.", mode=mode)
-    notes.understand("", KEY, text)
+    notes.note_imported("", KEY, text)
     return OwnNote(
         bootstrap=BootstrapMode(mode),
         discovery=_read_discovery(written.get("discovery")),
@@ -107,7 +107,7 @@ def note_renewal(note: OwnNote, notes: Notes) -> None:
             "The exported cluster already used {value}. This one needs a new one.",
             value=shown(value),
         )
-        notes.change("", KEY, text)
+        notes.note_changed("", KEY, text)
 
 
 def _read_discovery(written: object) -> DiscoveryRequest:

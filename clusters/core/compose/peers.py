@@ -61,10 +61,10 @@ def shared_token(members: Sequence[Peer], notes: Notes) -> str:
                 other=next(iter(tokens)),
                 first=shown(first),
             )
-            notes.refuse(service, "initial-cluster-token", "compose_token", text)
+            notes.reject(service, "initial-cluster-token", "compose_token", text)
     text = say("The cluster token is {token}.", token=shown(first))
     for service in tokens:
-        notes.understand(service, "initial-cluster-token", text)
+        notes.note_imported(service, "initial-cluster-token", text)
     return first
 
 
@@ -87,7 +87,7 @@ def check_peers(members: Sequence[Peer], notes: Notes) -> None:
             all=len(listed) + len(absent),
             others=shown(absent),
         )
-        notes.refuse("", KEY, "compose_member_unknown", text)
+        notes.reject("", KEY, "compose_member_unknown", text)
         return
     for peer in voters:
         peers = listed[peer.written]
@@ -113,7 +113,7 @@ def _alone(peers: Sequence[Peer], notes: Notes) -> None:
             "would form its own cluster.",
             service=peer.service.name,
         )
-        notes.refuse(peer.service.name, KEY, "compose_not_one_cluster", text)
+        notes.reject(peer.service.name, KEY, "compose_not_one_cluster", text)
 
 
 def _check_one(
@@ -126,10 +126,10 @@ def _check_one(
     known = {other.written: other.service.name for other in voters}
     for name in known.keys() - peers.keys():
         text = say("{name} is missing from the initial cluster.", name=shown(name))
-        notes.refuse(service, KEY, "compose_member_missing", text)
+        notes.reject(service, KEY, "compose_member_missing", text)
     for name in peers.keys() - known.keys():
         text = say("The file has no service for the member {name}.", name=shown(name))
-        notes.refuse(service, KEY, "compose_member_unknown", text)
+        notes.reject(service, KEY, "compose_member_unknown", text)
     advertised = _advertised(peer.service)
     listed = peers.get(peer.written, ())
     if listed and not _are_one(listed, advertised, peer.service):
@@ -139,7 +139,7 @@ def _check_one(
             listed=shown(listed),
             advertised=shown(advertised),
         )
-        notes.refuse(service, KEY, "compose_peer_url", text)
+        notes.reject(service, KEY, "compose_peer_url", text)
 
 
 def _advertised(service: Service) -> tuple[str, ...]:
@@ -222,7 +222,7 @@ def _check_same(
                     service=first.service.name,
                 )
                 place = peer.service.name
-                notes.refuse(place, KEY, "compose_peer_url", text)
+                notes.reject(place, KEY, "compose_peer_url", text)
 
 
 def urls_of(service: Service, setting: str) -> list[str]:

@@ -27,40 +27,40 @@ class Make(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Picture:
-    """An image of a service. `version` is "" when the tag names none; `is_line`: the
+    """An image of a service. `version` is "" when the tag names none; `is_minor_tag`: the
     tag names a line of releases, of which this is the newest."""
 
     reference: str
-    make: Make
+    vendor: Make
     name: str = ""
     version: str = ""
     digest: str = ""
     is_plain: bool = False
-    is_line: bool = False
+    is_minor_tag: bool = False
 
 
 def read_picture(reference: str, repository: str = "") -> Picture:
     """What the reference says; `repository` is where this panel's image comes from."""
     parts = split_reference(reference)
     if parts is None:
-        return Picture(reference=reference, make=Make.OTHER)
+        return Picture(reference=reference, vendor=Make.OTHER)
     name, tag, digest = parts
     version, is_line = _version(tag)
     return Picture(
         reference=reference,
-        make=_make(name, repository),
+        vendor=_make(name, repository),
         name=name,
         version=version,
         digest=digest,
         is_plain=Version.parse(tag) is not None,
-        is_line=is_line,
+        is_minor_tag=is_line,
     )
 
 
 def looks_like_etcd(picture: Picture) -> bool:
     """By its name alone: etcd itself, not what others built around it."""
     last = picture.name.rpartition("/")[2]
-    return picture.make != Make.OTHER or last in {"etcd", "etcd-server", "etcd3"}
+    return picture.vendor != Make.OTHER or last in {"etcd", "etcd-server", "etcd3"}
 
 
 def _make(name: str, repository: str) -> Make:

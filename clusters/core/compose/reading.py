@@ -119,7 +119,7 @@ def _etcd_services(
         kind = kind_of(name, body, repository)
         if is_off(body):
             text = say("Ignored: it is scaled to 0 containers.")
-            notes.change(name, "", text)
+            notes.note_changed(name, "", text)
         elif kind == Kind.SCRIPT:
             _refuse_script(name, notes)
         elif kind == Kind.ETCD:
@@ -147,12 +147,12 @@ def _without_other_clusters(
             name=shown(chosen),
             names=shown(names),
         )
-        notes.refuse("", "services", "compose_service_unknown", text)
+        notes.reject("", "services", "compose_service_unknown", text)
         return {}
     groups = separate_clusters(candidates)
     others = [name for group in groups if chosen not in group for name in group]
     for name in others:
-        notes.change(name, "", say("Ignored: it belongs to another cluster."))
+        notes.note_changed(name, "", say("Ignored: it belongs to another cluster."))
     return {name: body for name, body in bodies.items() if name not in others}
 
 
@@ -161,7 +161,7 @@ def _refuse_script(name: str, notes: Notes) -> None:
         "It starts etcd through a shell script, which cannot be imported. "
         "Write the command without a shell."
     )
-    notes.refuse(name, "command", "compose_shell", text)
+    notes.reject(name, "command", "compose_shell", text)
 
 
 def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeReading:
@@ -186,7 +186,7 @@ def _refuse_without(bodies: Bodies, notes: Notes, repository: str) -> None:
             _refuse_script(name, notes)
     if not notes.problems:
         text = say("No service of the file runs etcd.")
-        notes.refuse("", "services", "compose_no_etcd", text)
+        notes.reject("", "services", "compose_no_etcd", text)
 
 
 class _Import:
@@ -206,7 +206,7 @@ class _Import:
         self.notes = notes
         self.name = name
         self.version = version.removeprefix("v")
-        self.own = read_own_note(document, notes)
+        self.metadata = read_own_note(document, notes)
 
     def read(self, services: Sequence[Service], bodies: Bodies) -> ComposeReading:
         members = self._members(split_stores(services, self.notes))
@@ -216,7 +216,7 @@ class _Import:
                 count=len(members),
                 most=MOST_MEMBERS,
             )
-            self.notes.refuse("", "services", "compose_members", text)
+            self.notes.reject("", "services", "compose_members", text)
             return _told(self.notes, None)
         groups = separate_clusters(services)
         codes = {problem.code for problem in self.notes.problems}
@@ -229,7 +229,7 @@ class _Import:
         for peer in members:
             check_settings(peer.service, self.notes)
             unheeded_variables(peer.service, self.notes)
-        return self._asked(members, release, meeting, bodies)
+        return self._build_request(members, release, meeting, bodies)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
         """Voters first, then proxies, each in the order of the file."""
@@ -245,10 +245,10 @@ class _Import:
         for index, peer in enumerate(peers):
             if peer.name in [other.name for other in peers[:index]]:
                 text = say("Two members are named {name}.", name=peer.name)
-                self.notes.refuse(peer.service.name, "", "compose_name_twice", text)
+                self.notes.reject(peer.service.name, "", "compose_name_twice", text)
         return sorted(peers, key=lambda peer: peer.is_proxy)
 
-    def _asked(
+    def _build_request(
         self,
         members: Sequence[Peer],
         release: Release,
@@ -257,9 +257,9 @@ class _Import:
     ) -> ComposeReading:
         ports = read_ports(members, self.notes)
         proxies = [peer for peer in members if peer.is_proxy]
-        own = self.own if meeting.mode == BootstrapMode.STATIC else None
+        own = self.metadata if meeting.mode == BootstrapMode.STATIC else None
         if own is not None and own.bootstrap != BootstrapMode.STATIC:
-            meeting = self._as_it_was(own)
+            meeting = self._original_bootstrap(own)
         note_addresses(members, meeting, ports, self.notes)
         reference = members[0].service.picture.reference
         image = asked_image(own, reference, release.version)
@@ -295,7 +295,7 @@ class _Import:
         reading = _told(self.notes, request, meeting)
         return replace(reading, apps=apps, networks=network_keys(self.document))
 
-    def _as_it_was(self, own: OwnNote) -> Meeting:
+    def _original_bootstrap(self, own: OwnNote) -> Meeting:
         """The mode that the cluster had before it was written as a file."""
         note_renewal(own, self.notes)
         asked = own.discovery

@@ -157,7 +157,7 @@ def _names(
             yield key, note_variables(notes, (name, key), str(body[key]))
     if body.get("container_name") and notes.capabilities.containers:
         text = say("The panel names the container after the cluster and the member.")
-        notes.change(name, "container_name", text)
+        notes.note_changed(name, "container_name", text)
 
 
 def _ports(name: str, written: object, notes: Notes) -> Iterator[Published]:
@@ -173,7 +173,7 @@ def _ports(name: str, written: object, notes: Notes) -> Iterator[Published]:
         read = read_port(value)
         if read is None and not _is_open(value):
             text = say("“{value}” is not a valid port.", value=shown(entry))
-            notes.refuse(name, "ports", "compose_invalid", text)
+            notes.reject(name, "ports", "compose_invalid", text)
         yield from read or ()
 
 
@@ -193,7 +193,7 @@ def _entries(
             value=shown(written),
             most=_MOST_ENTRIES,
         )
-        notes.refuse(name, key, "compose_invalid", text)
+        notes.reject(name, key, "compose_invalid", text)
         return
     yield from written
 
@@ -207,17 +207,17 @@ def _name_servers(written: object) -> Iterator[str]:
 
 def unheeded_variables(service: Service, notes: Notes) -> None:
     """Variables that are no setting of etcd."""
-    for name in service.settings.strange:
+    for name in service.settings.other_variables:
         key = f"environment: {name}"
         if name == "ALLOW_NONE_AUTHENTICATION":
             text = say("Only the Bitnami image uses it, not the official one.")
-            notes.change(service.name, key, text)
+            notes.note_changed(service.name, key, text)
         elif name.startswith("ETCDCTL_"):
             text = say("It is for etcdctl and does not affect the member.")
-            notes.change(service.name, key, text)
+            notes.note_changed(service.name, key, text)
         else:
             notes.ignore(service.name, key)
-    if service.picture.make == Make.BITNAMI:
+    if service.picture.vendor == Make.BITNAMI:
         _without_login(service, notes)
 
 

@@ -48,13 +48,13 @@ _MOST_WORDS = 500
 class Settings:
     """What one etcd was told, by the names of its flags with underscores.
 
-    `by_environment` are those that came as `ETCD_*` variables; `strange` are variables
+    `by_environment` are those that came as `ETCD_*` variables; `other_variables` are variables
     of other programs; `program` is what runs, empty when the image decides.
     """
 
     values: Mapping[str, str] = field(default_factory=dict)
     by_environment: frozenset[str] = frozenset()
-    strange: Mapping[str, str] = field(default_factory=dict)
+    other_variables: Mapping[str, str] = field(default_factory=dict)
     program: str = ""
 
     def get(self, name: str, otherwise: str = "") -> str:
@@ -68,7 +68,7 @@ class SettingsReader:
         self.service = service
         self.notes = notes
         # Variables of the command without a value, and what the file says of them.
-        self._open: dict[str, str] = {}
+        self._unset: dict[str, str] = {}
         # Variables that a shell script sets for etcd.
         self._exported: dict[str, str] = {}
 
@@ -87,11 +87,11 @@ class SettingsReader:
                 "etcd does not accept. The flag is used.",
                 flag=name.replace("_", "-"),
             )
-            self.notes.change(self.service, "command", text)
+            self.notes.note_changed(self.service, "command", text)
         return Settings(
             values={**told, **flags},
             by_environment=frozenset(told) - frozenset(flags),
-            strange={
+            other_variables={
                 name: value
                 for name, value in environment.items()
                 if not name.startswith(PREFIX)
@@ -106,7 +106,7 @@ class SettingsReader:
                 continue
             if value is None:
                 if name.startswith(PREFIX):
-                    self.notes.miss(self.service, "environment", name)
+                    self.notes.note_missing(self.service, "environment", name)
                 yield name, ""
                 continue
             may_miss = not name.startswith(PREFIX) or (
@@ -126,13 +126,13 @@ class SettingsReader:
                 for item in written:
                     name, given, value = str(item).partition("=")
                     if not given and (isinstance(item, Mapping) or ":" in name):
-                        yield from self._colon(item)
+                        yield from self._colon_entry(item)
                     else:
                         yield name, value if given else None
             case _:
-                self._wrong("environment", written)
+                self._reject_invalid("environment", written)
 
-    def _colon(self, item: object) -> Iterator[tuple[str, str]]:
+    def _colon_entry(self, item: object) -> Iterator[tuple[str, str]]:
         """`- NAME: value`: two ways of writing in one. What is meant is plain."""
         pairs = item.items() if isinstance(item, Mapping) else [str(item).split(":", 1)]
         for name, value in pairs:
@@ -142,7 +142,7 @@ class SettingsReader:
                 name=quote(str(name).strip(), 80),
                 value=HIDDEN if SECRET.search(str(name)) else shown(str(value).strip()),
             )
-            self.notes.refuse(self.service, "environment", "compose_invalid", text)
+            self.notes.reject(self.service, "environment", "compose_invalid", text)
             yield str(name).strip(), as_written(value).strip()
 
     def _command(self, body: Mapping[str, object]) -> tuple[str, dict[str, str]]:
@@ -159,7 +159,7 @@ class SettingsReader:
         return self._shell(words[1:]) if program in SHELLS else (program, {})
 
     def _shell(self, words: Sequence[str]) -> tuple[str, dict[str, str]]:
-        script = read_script(words, self._open)
+        script = read_script(words, self._unset)
         if script is None:
             return "sh", {}
         if script.preparations:
@@ -168,9 +168,9 @@ class SettingsReader:
                 "run: {names}.",
                 names=shown(script.preparations),
             )
-            self.notes.change(self.service, "command", text)
+            self.notes.note_changed(self.service, "command", text)
         for name, value in script.environment.items():
-            self._must_be_filled(name.removeprefix(PREFIX).lower(), value)
+            self._require_variables(name.removeprefix(PREFIX).lower(), value)
             self._exported[name] = HIDDEN if SECRET.search(name) else value
         return "etcd", self._flags(script.arguments)
 
@@ -183,27 +183,27 @@ class SettingsReader:
             case list():
                 return [self._word(key, as_written(word)) for word in written]
             case _:
-                self._wrong(key, written)
+                self._reject_invalid(key, written)
                 return []
 
     def _word(self, key: str, written: str) -> str:
         """Which flag a variable belongs to, and whether it may stay open, comes out
         when the flags are read."""
         filled = fill(written)
-        self._open |= dict.fromkeys(filled.missing, "") | dict(filled.pleas)
+        self._unset |= dict.fromkeys(filled.missing, "") | dict(filled.error_messages)
         return note_variables(self.notes, (self.service, key), written, may_miss=True)
 
     def _split(self, key: str, line: str) -> list[str]:
         try:
             return shlex.split(line)
         except ValueError:
-            self._wrong(key, line)
+            self._reject_invalid(key, line)
             return []
 
     def _flags(self, words: Sequence[str]) -> dict[str, str]:
         flags: dict[str, str] = {}
         if len(words) > _MOST_WORDS:
-            self._wrong("command", f"{len(words)} words")
+            self._reject_invalid("command", f"{len(words)} words")
             return flags
         rest = list(words)
         while rest:
@@ -216,21 +216,21 @@ class SettingsReader:
             if not given:
                 takes_next = name not in _SWITCHES and rest and rest[0][:1] != "-"
                 value = rest.pop(0) if takes_next else "true"
-            self._must_be_filled(name, value)
+            self._require_variables(name, value)
             flags[name] = HIDDEN if SECRET.search(name) else value
         return flags
 
-    def _must_be_filled(self, name: str, value: str) -> None:
+    def _require_variables(self, name: str, value: str) -> None:
         if name in _MAY_MISS:
             return
         named = {*_VARIABLE.findall(value)}
-        for variable in sorted(each for each in named if each in self._open):
-            plea = self._open[variable]
+        for variable in sorted(each for each in named if each in self._unset):
+            plea = self._unset[variable]
             miss_variable(self.notes, (self.service, "command"), variable, plea)
 
-    def _wrong(self, key: str, written: object) -> None:
+    def _reject_invalid(self, key: str, written: object) -> None:
         text = say("“{value}” is not valid here.", value=shown(written))
-        self.notes.refuse(self.service, key, "compose_invalid", text)
+        self.notes.reject(self.service, key, "compose_invalid", text)
 
 
 def note_variables(
@@ -238,17 +238,17 @@ def note_variables(
 ) -> str:
     """Fill a value and say which defaults were taken; one without stops the import."""
     filled = fill(written)
-    if filled.is_wrong:
+    if filled.is_invalid:
         text = say("“{value}” is not valid here.", value=quote(written, 80))
-        notes.refuse(*place, "compose_invalid", text)
+        notes.reject(*place, "compose_invalid", text)
     for name, default in filled.defaults:
         text = say(
             "{name} is “{value}”, the default in the file.",
             name=name,
             value=quote(default, 80),
         )
-        notes.change(*place, text)
-    pleas = dict(filled.pleas)
+        notes.note_changed(*place, text)
+    pleas = dict(filled.error_messages)
     for name in () if may_miss else filled.missing:
         miss_variable(notes, place, name, pleas.get(name, ""))
     return filled.text
@@ -259,7 +259,7 @@ def miss_variable(
 ) -> None:
     """`plea` is what the file says to whoever forgot it: `${NAME:?plea}`."""
     hint = say("The file says: {words}", words=quote(plea, 200)) if plea else NOTHING
-    notes.miss(*place, name, hint)
+    notes.note_missing(*place, name, hint)
 
 
 def as_written(value: object) -> str:

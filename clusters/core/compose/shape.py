@@ -20,7 +20,7 @@ def read_services(document: object, notes: Notes) -> dict[str, Mapping[str, obje
     written = document.get("services")
     if not isinstance(written, Mapping) or not written:
         text = say("The file has no services.")
-        notes.refuse("", "services", "compose_no_services", text)
+        notes.reject("", "services", "compose_no_services", text)
         return {}
     if len(written) > MOST_SERVICES:
         text = say(
@@ -28,7 +28,7 @@ def read_services(document: object, notes: Notes) -> dict[str, Mapping[str, obje
             count=len(written),
             most=MOST_SERVICES,
         )
-        notes.refuse("", "services", "compose_too_large", text)
+        notes.reject("", "services", "compose_too_large", text)
         return {}
     return dict(_bodies(written, notes))
 
@@ -39,21 +39,21 @@ def _bodies(
     for name, body in written.items():
         if len(name) > _LONGEST_NAME or not name.isprintable():
             text = say("“{value}” is not a valid service name.", value=shown(name))
-            notes.refuse("", "services", "compose_invalid", text)
+            notes.reject("", "services", "compose_invalid", text)
         elif isinstance(body, Mapping):
             yield name, body
         else:
             text = say(
                 "“{value}” is not a valid service definition.", value=shown(body)
             )
-            notes.refuse(name, "", "compose_invalid", text)
+            notes.reject(name, "", "compose_invalid", text)
 
 
 def is_sound(document: object, notes: Notes) -> bool:
     """Keys are texts, and neither depth nor number is beyond reason."""
     if not isinstance(document, Mapping):
         text = say("This is not a Compose file: it is not a YAML mapping.")
-        notes.refuse("", "", "compose_invalid", text)
+        notes.reject("", "", "compose_invalid", text)
         return False
     waiting: list[tuple[object, int]] = [(document, 0)]
     count = letters = 0
@@ -70,7 +70,7 @@ def is_sound(document: object, notes: Notes) -> bool:
             strange = [key for key in value if not isinstance(key, str)]
             if strange:
                 text = say("The key “{key}” is not a string.", key=shown(strange[0]))
-                notes.refuse("", "", "compose_key", text)
+                notes.reject("", "", "compose_key", text)
                 return False
             waiting += [(inner, depth + 1) for inner in value.values()]
         elif isinstance(value, list):
@@ -86,4 +86,4 @@ def _too_large(notes: Notes) -> None:
         depth=DEEPEST,
         longest=LONGEST_TEXT,
     )
-    notes.refuse("", "", "compose_too_large", text)
+    notes.reject("", "", "compose_too_large", text)

@@ -19,14 +19,14 @@ class Filled:
     """A value without its variables.
 
     The file says `defaults` for some; `missing` have none and stay as they are written,
-    but for what `${NAME:?…}` says to whoever forgot them: that is in `pleas`.
+    but for what `${NAME:?…}` says to whoever forgot them: that is in `error_messages`.
     """
 
     text: str
     defaults: tuple[tuple[str, str], ...] = ()
     missing: tuple[str, ...] = ()
-    pleas: tuple[tuple[str, str], ...] = ()
-    is_wrong: bool = False
+    error_messages: tuple[tuple[str, str], ...] = ()
+    is_invalid: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,15 +61,15 @@ def fill(text: str, depth: int = 0) -> Filled:
     """Take the defaults that the file has: no environment is read for the rest."""
     parts = _parts(text) if depth <= _DEEPEST else None
     if parts is None:
-        return Filled(text=text, is_wrong=True)
+        return Filled(text=text, is_invalid=True)
     filled = [_filled(part, depth) for part in parts]
-    is_wrong = any(part.is_wrong for part in filled)
+    is_wrong = any(part.is_invalid for part in filled)
     return Filled(
         text=text if is_wrong else "".join(part.text for part in filled),
         defaults=tuple(pair for part in filled for pair in part.defaults),
         missing=tuple(name for part in filled for name in part.missing),
-        pleas=tuple(pair for part in filled for pair in part.pleas),
-        is_wrong=is_wrong,
+        error_messages=tuple(pair for part in filled for pair in part.error_messages),
+        is_invalid=is_wrong,
     )
 
 
@@ -109,14 +109,14 @@ def _filled(part: _Part, depth: int) -> Filled:
     if not part.operator.endswith("-"):
         bare = f"${{{part.name}}}" if part.rest else part.written
         pleas = ((part.name, part.rest),) if part.rest else ()
-        return Filled(text=bare, missing=(part.name,), pleas=pleas)
+        return Filled(text=bare, missing=(part.name,), error_messages=pleas)
     inner = fill(part.rest, depth + 1)
     return Filled(
         text=inner.text,
         defaults=((part.name, inner.text), *inner.defaults),
         missing=inner.missing,
-        pleas=inner.pleas,
-        is_wrong=inner.is_wrong,
+        error_messages=inner.error_messages,
+        is_invalid=inner.is_invalid,
     )
 
 

@@ -24,7 +24,7 @@ def note_volume(
         text = say("Its data goes into a new, empty folder of the panel.")
     else:
         text = _begins_anew(source)
-    notes.change(service, "volumes", text)
+    notes.note_changed(service, "volumes", text)
 
 
 def _begins_anew(source: str) -> Text:

@@ -40,7 +40,7 @@ def member_name(service: Service, notes: Notes) -> str:
     written = service.settings.get("name", service.name)
     name = written if written != "default" else service.name
     if is_label(name) and name not in RESERVED:
-        notes.understand(
+        notes.note_imported(
             service.name, "", say("It becomes the member {name}.", name=name)
         )
         return name
@@ -53,7 +53,7 @@ def member_name(service: Service, notes: Notes) -> str:
         old=shown(written),
         name=label,
     )
-    notes.change(service.name, "", text)
+    notes.note_changed(service.name, "", text)
     return label
 
 
@@ -71,11 +71,11 @@ def read_release(members: Sequence[Peer], version: str, notes: Notes) -> Release
                 other=next(iter(pictures)),
                 first=shown(first.reference),
             )
-            notes.refuse(service, "image", "compose_versions_differ", text)
+            notes.reject(service, "image", "compose_versions_differ", text)
         if "$" in picture.reference and not version:
             hint = say("Or choose a version for the cluster.")
             for variable in fill(picture.reference).missing:
-                notes.miss(service, "image", variable, hint)
+                notes.note_missing(service, "image", variable, hint)
     chosen = version or first.version
     for service, picture in pictures.items():
         _note_image(service, picture, chosen, notes)
@@ -87,9 +87,9 @@ def _image(picture: Picture, version: str, notes: Notes) -> str:
     if not notes.capabilities.images:
         return ""
     stays = not version or version.removeprefix("v") == picture.version
-    if picture.make == Make.COPY:
+    if picture.vendor == Make.COPY:
         return picture.reference if stays and picture.version else picture.name
-    is_pinned = picture.make == Make.OFFICIAL and picture.digest and stays
+    is_pinned = picture.vendor == Make.OFFICIAL and picture.digest and stays
     return picture.reference if is_pinned else ""
 
 
@@ -100,31 +100,31 @@ def _note_image(service: str, picture: Picture, chosen: str, notes: Notes) -> No
     if not notes.capabilities.images:
         _note_installed(service, image, chosen, notes)
         return
-    if picture.make == Make.BITNAMI:
+    if picture.vendor == Make.BITNAMI:
         text = say(
             "The official image is used instead of {image}, because the panel knows "
             "its paths and entrypoint.",
             image=image,
         )
-        notes.change(service, "image", text)
-    elif picture.make == Make.OTHER and "$" not in picture.reference:
+        notes.note_changed(service, "image", text)
+    elif picture.vendor == Make.OTHER and "$" not in picture.reference:
         text = say(
             "{image} is not a known etcd image. The official image is used instead.",
             image=image,
         )
-        notes.change(service, "image", text)
+        notes.note_changed(service, "image", text)
     if not chosen:
         text = say(
             "{image} has no version in its tag. The panel's default version is used.",
             image=image,
         )
-        notes.change(service, "image", text)
-    elif picture.version == chosen.removeprefix("v") and not picture.is_line:
+        notes.note_changed(service, "image", text)
+    elif picture.version == chosen.removeprefix("v") and not picture.is_minor_tag:
         text = say("etcd {version}, from {image}.", version=chosen, image=image)
-        notes.understand(service, "image", text)
+        notes.note_imported(service, "image", text)
     else:
         text = say("{image}: etcd {version} is used.", image=image, version=chosen)
-        notes.change(service, "image", text)
+        notes.note_changed(service, "image", text)
 
 
 def _note_installed(service: str, image: Text, chosen: str, notes: Notes) -> None:
@@ -137,7 +137,7 @@ def _note_installed(service: str, image: Text, chosen: str, notes: Notes) -> Non
             version=chosen,
             image=image,
         )
-    notes.change(service, "image", text)
+    notes.note_changed(service, "image", text)
 
 
 def read_network(members: Sequence[Peer], notes: Notes) -> str:
@@ -156,20 +156,20 @@ def read_network(members: Sequence[Peer], notes: Notes) -> str:
             text = say(
                 "The cluster gets its own network instead of the host's network."
             )
-            notes.change(peer.service.name, "network_mode", text)
+            notes.note_changed(peer.service.name, "network_mode", text)
         for name in networks.own:
             text = say(
                 "The cluster gets its own network instead of {name}.",
                 name=shown(name),
             )
-            notes.change(peer.service.name, "networks", text)
+            notes.note_changed(peer.service.name, "networks", text)
         for name in networks.existing:
             if name == chosen:
                 text = say("It joins the network {name}.", name=shown(name))
-                notes.understand(peer.service.name, "networks", text)
+                notes.note_imported(peer.service.name, "networks", text)
             else:
                 text = say("It does not join the network {name}.", name=shown(name))
-                notes.change(peer.service.name, "networks", text)
+                notes.note_changed(peer.service.name, "networks", text)
     return chosen
 
 
@@ -197,7 +197,7 @@ def _note_strangers(service: Service, notes: Notes) -> None:
                 text = say(
                     "Left out: port {port} is not one of etcd's.", port=port.inside
                 )
-            notes.change(service.name, "ports", text)
+            notes.note_changed(service.name, "ports", text)
 
 
 def _one_kind(
@@ -212,7 +212,7 @@ def _one_kind(
             )
             if not notes.capabilities.networks:
                 text = say("It listens on port {port}.", port=port)
-            notes.understand(peer.service.name, "ports", text)
+            notes.note_imported(peer.service.name, "ports", text)
         return tuple(found)
     for peer, port in zip(members, found, strict=True):
         if port and not FIRST_PORT <= port <= LAST_PORT:
@@ -234,7 +234,7 @@ def _one_kind(
                 "not set a different one for each member.",
                 inside=usual,
             )
-        notes.change(peer.service.name, "ports", text)
+        notes.note_changed(peer.service.name, "ports", text)
     return ()
 
 
@@ -271,7 +271,7 @@ def _address(members: Sequence[Peer], notes: Notes) -> str:
             text = say("Ports will be published on {address}.", address=only)
             if not notes.capabilities.networks:
                 text = say("Members listen on {address}.", address=only)
-            notes.understand(peer.service.name, "ports", text)
+            notes.note_imported(peer.service.name, "ports", text)
         return only
     for peer in members:
         text = say(
@@ -285,7 +285,7 @@ def _address(members: Sequence[Peer], notes: Notes) -> str:
                 "because there is no TLS and no authentication.",
                 address=LOOPBACK,
             )
-        notes.change(peer.service.name, "ports", text)
+        notes.note_changed(peer.service.name, "ports", text)
     return LOOPBACK
 
 

@@ -69,14 +69,14 @@ class _Line:
     is_final: bool
     is_info: bool
     error: str
-    words: str
+    text: str
 
 
 def explain(lines: Sequence[str]) -> Explanation | None:
     """The cause that the last lines of a member name, if it is a known one."""
     read = _last_run([_read(line, stack) for line, stack in _with_stacks(lines)])
     for line, cause in _by_weight(_last_tries(read)):
-        found = cause.pattern.search(line.error) or cause.pattern.search(line.words)
+        found = cause.pattern.search(line.error) or cause.pattern.search(line.text)
         if found is not None:
             return Explanation(
                 code=cause.code,
@@ -130,7 +130,7 @@ def _by_weight(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
     for cause in ALL_CAUSES:
         if cause.is_wait:
             yield from ((line, cause) for line in reversed(lines))
-        elif not cause.only_last:
+        elif not cause.only_if_fatal:
             warned = (line for line in reversed(lines) if not line.is_info)
             yield from ((line, cause) for line in warned)
 
@@ -143,7 +143,7 @@ def _read(line: str, stack: Sequence[str]) -> _Line:
             is_final=_CLIENT.search(line) is None,
             is_info=False,
             error="",
-            words="\n".join([line, *stack]),
+            text="\n".join([line, *stack]),
         )
     rest = (f"{k}={v}" for k, v in entry.items() if k not in _NOT_WORDS)
     error = str(entry.get("error", ""))
@@ -152,14 +152,14 @@ def _read(line: str, stack: Sequence[str]) -> _Line:
         is_final=entry.get("level") in _FATAL,
         is_info=entry.get("level") in {"info", "debug"},
         error=error,
-        words=" ".join([str(entry.get("msg", "")), error, *rest]),
+        text=" ".join([str(entry.get("msg", "")), error, *rest]),
     )
 
 
 def _last_run(lines: list[_Line]) -> list[_Line]:
     """A log goes on over restarts; what ended an earlier run does not matter now."""
     for words in _STARTS:
-        starts = [n for n, line in enumerate(lines) if line.words.startswith(words)]
+        starts = [n for n, line in enumerate(lines) if line.text.startswith(words)]
         if starts:
             return [*_first_words(lines[: starts[-1]]), *lines[starts[-1] :]]
     return lines
@@ -167,7 +167,7 @@ def _last_run(lines: list[_Line]) -> list[_Line]:
 
 def _last_tries(lines: list[_Line]) -> list[_Line]:
     """Of the tries to reach one address, only the last says how it is now."""
-    tries = [_TRY.search(line.words) for line in lines]
+    tries = [_TRY.search(line.text) for line in lines]
     last = {found["address"]: n for n, found in enumerate(tries) if found}
     return [
         line
@@ -179,9 +179,9 @@ def _last_tries(lines: list[_Line]) -> list[_Line]:
 def _first_words(before: list[_Line]) -> Iterator[_Line]:
     """What a start says of its variables, before it says that it starts."""
     for line in reversed(before):
-        if not _BEFORE_A_START.search(line.words):
+        if not _BEFORE_A_START.search(line.text):
             return
-        if _VARIABLE.search(line.words):
+        if _VARIABLE.search(line.text):
             yield line
 
 

@@ -30,21 +30,21 @@ class Remedy(StrEnum):
 class Cause:
     """One thing etcd says.
 
-    `is_wait`: the member goes on, but waits because of it. `only_last`: etcd writes
+    `is_wait`: the member goes on, but waits because of it. `only_if_fatal`: etcd writes
     the same words where all goes well; they count only when the member ended with them.
     """
 
     code: str
-    words: str
+    regex: str
     text: Text
     advice: Text = NOTHING
     is_wait: bool = False
-    only_last: bool = False
+    only_if_fatal: bool = False
     remedy: Remedy = Remedy.NONE
     pattern: re.Pattern[str] = field(init=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "pattern", re.compile(self.words, re.DOTALL))
+        object.__setattr__(self, "pattern", re.compile(self.regex, re.DOTALL))
 
 
 # Why a member does not start or serve
@@ -512,7 +512,7 @@ DISCOVERY_CAUSES = (
         say(
             "Change the records: _etcd-server-ssl is for https, _etcd-server for http."
         ),
-        only_last=True,
+        only_if_fatal=True,
         remedy=Remedy.RETRY,
     ),
     Cause(
@@ -538,7 +538,7 @@ DISCOVERY_CAUSES = (
             "Check that it is running, serves the domain, and is reachable over UDP "
             "and TCP."
         ),
-        only_last=True,
+        only_if_fatal=True,
         remedy=Remedy.RETRY,
     ),
     Cause(
@@ -548,7 +548,7 @@ DISCOVERY_CAUSES = (
             "An SRV record points to {target}, which has no address record.", target=""
         ),
         say("Add an address record for that name to the zone, then try again."),
-        only_last=True,
+        only_if_fatal=True,
         remedy=Remedy.RETRY,
     ),
     Cause(
@@ -560,7 +560,7 @@ DISCOVERY_CAUSES = (
             domain="?",
         ),
         say("Create the records first. etcd 3.4 needs _etcd-server-ssl records."),
-        only_last=True,
+        only_if_fatal=True,
         remedy=Remedy.RETRY,
     ),
     # The store cannot be asked; the member keeps trying, but for a wrong password

@@ -60,7 +60,7 @@ class LogLine:
     details: str = ""
 
     @property
-    def gravity(self) -> str:
+    def severity(self) -> str:
         """Its level as info, warn or error."""
         if self.level in {"", "debug", "info"}:
             return "info"

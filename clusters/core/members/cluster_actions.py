@@ -16,7 +16,7 @@ _DATA_KEPT = say("Any remaining data is kept for a day.")
 _SNAPSHOT = Argument(
     name="snapshot",
     kind=FieldKind.FLAG,
-    otherwise=True,
+    fallback=True,
     label=say("Do not take a snapshot first"),
     help=say("Take a snapshot first."),
     attribute="no_snapshot",
@@ -45,7 +45,7 @@ _VERSION_ARGUMENTS = (
             "Image with that version. Needed if the tag of the current image is not a "
             "version."
         ),
-        sample="IMAGE",
+        metavar="IMAGE",
     ),
     _PAUSE_ON_FAILURE,
     _SNAPSHOT,
@@ -76,7 +76,7 @@ CLUSTER_ACTIONS = (
                 label=say("Host of new members"),
                 help=say("Hosts for new members, in turn."),
                 argument="--host",
-                sample="NAME",
+                metavar="NAME",
                 convert=tuple,
             ),
             replace(
@@ -109,7 +109,7 @@ CLUSTER_ACTIONS = (
                 label=say("Name"),
                 help=say("Name of the member. Default: the next number."),
                 argument="--member",
-                sample="NAME",
+                metavar="NAME",
             ),
             Argument(
                 name="host",
@@ -117,7 +117,7 @@ CLUSTER_ACTIONS = (
                 help=say(
                     "Host to run it on. Default: the one with the fewest members."
                 ),
-                sample="NAME",
+                metavar="NAME",
                 attribute="hosts",
                 convert=lambda host: (host,) if host else (),
             ),

@@ -21,7 +21,7 @@ def sized(spec: ClusterSpec) -> ClusterSpec:
 
 def settled(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:
     """The definition after a step has succeeded."""
-    if step.kind == StepKind.KEEP_OPTIONS:
+    if step.kind == StepKind.COMMIT_OPTIONS:
         following = min(step.turn, len(spec.rounds) - 1)
         return replace(spec, options=spec.rounds[following])
     if step.kind == StepKind.REMOVE_OLD_DATA:

@@ -36,7 +36,7 @@ def meeting_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step
     if spec.bootstrap in BY_REGISTRY:
         cause = say("members register with this token, which only this cluster uses")
         target = place_of(spec)
-        yield Step(kind=StepKind.PREPARE_TICKET, target=target, cause=cause)
+        yield Step(kind=StepKind.PREPARE_DISCOVERY, target=target, cause=cause)
     if spec.ticket.attach_on:
         yield _attached(
             spec, StepKind.ATTACH_STORE, say("members connect to the store by its name")

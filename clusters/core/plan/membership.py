@@ -63,7 +63,7 @@ def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Let go whom nobody has asked for, and let in again who is missing."""
     strangers = (
         Step(
-            kind=StepKind.REMOVE_STRANGER,
+            kind=StepKind.REMOVE_UNKNOWN_MEMBER,
             target=identity,
             cause=say("not in the cluster's configuration"),
         )

@@ -86,7 +86,7 @@ def missing_members(
         and not member.is_stopped
         and not runs(spec, member, host)
         and (volume := volume_of(spec, member, observed)) is not None
-        and not volume.refusal
+        and not volume.read_error
     )
 
 

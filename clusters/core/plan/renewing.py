@@ -77,7 +77,7 @@ def _rounds(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
             seen = observed if number == 0 else None
             yield from renewing_steps(spec, member, seen, cause)
         yield Step(
-            kind=StepKind.KEEP_OPTIONS,
+            kind=StepKind.COMMIT_OPTIONS,
             target=spec.name,
             cause=say("all members use these settings"),
         )

@@ -36,7 +36,7 @@ def plan_proof(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """On a host that answers, if any does."""
     usable = (name for name, host in observed.hosts.items() if host.facts.usable)
     step = Step(
-        kind=StepKind.PROVE_SNAPSHOT,
+        kind=StepKind.VERIFY_SNAPSHOT,
         target=spec.name,
         host=next(usable, spec.hosts[0]),
         cause=say("verifying that the snapshot can be restored"),
@@ -105,7 +105,7 @@ def restore_phases(
     yield [_on_cluster(spec, StepKind.PREPARE_RESTORE, cause)]
     if spec.saves_earlier:
         cause = say("the previous restore kept volumes, but no snapshot")
-        yield [_on_cluster(spec, StepKind.SAVE_EARLIER_DATA, cause)]
+        yield [_on_cluster(spec, StepKind.SAVE_PREVIOUS_DATA, cause)]
     yield from _networks(spec, observed)
     cause = say("holds the snapshot's data")
     restores = [on(member, StepKind.RESTORE_DATA, cause) for member in spec.voters]
@@ -128,13 +128,13 @@ def _stop_and_save(
     cause = say("writes must stop before the data is saved")
     yield [on(m, StepKind.REMOVE_MEMBER, cause) for m in those_there(spec, observed)]
     cause = say("the most up-to-date member has all surviving writes")
-    yield [_on_cluster(spec, StepKind.RESCUE_DATA, cause)]
+    yield [_on_cluster(spec, StepKind.TAKE_OFFLINE_SNAPSHOT, cause)]
 
 
 def commit_step(spec: ClusterSpec) -> Step:
     """Store the definition with the restored volumes."""
     cause = say("the old data is kept for {days} days", days=DAYS_KEPT)
-    return _on_cluster(spec, StepKind.KEEP_DATA, cause)
+    return _on_cluster(spec, StepKind.COMMIT_DATA, cause)
 
 
 def _on_cluster(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:

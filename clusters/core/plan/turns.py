@@ -37,13 +37,13 @@ class Course:
         return next((turn for turn in self.turns if turn.first >= self.begun), None)
 
     @property
-    def is_between(self) -> bool:
+    def is_between_turns(self) -> bool:
         """Whether a turn would begin now, so that every member is there."""
         following = self.next
         return following is not None and following.first == self.done == self.begun
 
     @property
-    def under_way(self) -> Turn | None:
+    def active_turn(self) -> Turn | None:
         """The turn that has begun and is not done: its member may be down."""
         begun = (turn for turn in self.turns if turn.first < self.begun)
         return next((turn for turn in begun if turn.last >= self.done), None)

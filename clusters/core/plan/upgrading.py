@@ -73,7 +73,7 @@ def _members(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
 
 def _kept(spec: ClusterSpec) -> Step:
     return Step(
-        kind=StepKind.KEEP_VERSION,
+        kind=StepKind.COMMIT_VERSION,
         target=spec.name,
         cause=say("all members run this version"),
     )

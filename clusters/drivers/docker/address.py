@@ -40,10 +40,10 @@ class EngineAddress:
         return urlsplit(self.url).scheme == "ssh"
 
     @property
-    def shown(self) -> Value:
-        return self.tell(self.url)
+    def display_url(self) -> Value:
+        return self.format_location(self.url)
 
-    def tell(self, place: str) -> Value:
+    def format_location(self, place: str) -> Value:
         """A place for people, who may not know that a context has it."""
         if not self.context:
             return place
@@ -91,5 +91,7 @@ def _read(
     if not url.startswith("tcp:"):
         return EngineAddress(url=url, context=name)
     engine = EngineAddress(url=url, certificates=certificates, context=name)
-    tls.check(engine.shown, certificates, context, is_near=is_of_this_machine(url))
+    tls.check(
+        engine.display_url, certificates, context, is_near=is_of_this_machine(url)
+    )
     return engine

@@ -90,17 +90,17 @@ class _Stream(io.RawIOBase):
     """Pieces as something that is read."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
-        self._pieces = iter(pieces)
-        self._rest = bytearray()
+        self._chunks = iter(pieces)
+        self._buffer = bytearray()
 
     def read(self, size: int = -1) -> bytes:
-        while size < 0 or len(self._rest) < size:
-            piece = next(self._pieces, b"")
+        while size < 0 or len(self._buffer) < size:
+            piece = next(self._chunks, b"")
             if not piece:
-                size = len(self._rest)
-            self._rest += piece
-        read = bytes(self._rest[:size])
-        del self._rest[:size]
+                size = len(self._buffer)
+            self._buffer += piece
+        read = bytes(self._buffer[:size])
+        del self._buffer[:size]
         return read
 
 

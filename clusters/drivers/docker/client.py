@@ -47,11 +47,11 @@ class Client(docker.APIClient):
         # requests take a pair, to connect and to be answered; the stubs say one number.
         self.timeout = (CONNECT_SECONDS, answer_seconds)  # type: ignore[assignment]
 
-    def speak(self, api: str) -> None:
+    def set_api_version(self, api: str) -> None:
         """Use the version of the API that was agreed on."""
         self._version = api
 
-    def knock(self) -> None:
+    def check_alive(self) -> None:
         """Ask for a sign of life, with little patience."""
         self.get(f"{self.base_url}/_ping", timeout=(CONNECT_SECONDS, KNOCK_SECONDS))
 
@@ -60,7 +60,7 @@ class Client(docker.APIClient):
         response = self.post(
             f"{self.base_url}/v{self.api_version}/images/create",
             params={"fromImage": name, "tag": tag},
-            headers=self._credentials(name),
+            headers=self._registry_auth_headers(name),
             timeout=(CONNECT_SECONDS, silence),
             stream=True,
         )
@@ -70,7 +70,7 @@ class Client(docker.APIClient):
             )
         return response
 
-    def end(self, container: str, seconds: int) -> None:
+    def stop_container(self, container: str, seconds: int) -> None:
         """As the SDK's `stop`, which adds seconds to a time limit that is a pair."""
         answer = self.post(
             f"{self.base_url}/v{self.api_version}/containers/{container}/stop",
@@ -82,7 +82,7 @@ class Client(docker.APIClient):
                 requests.HTTPError(response=answer)
             )
 
-    def run_inside(
+    def exec_command(
         self,
         container: str,
         command: list[str],
@@ -119,7 +119,7 @@ class Client(docker.APIClient):
                 )
             return told.ok
 
-    def read_start(self, container: str, path: str, size: int) -> bytes:
+    def read_file_head(self, container: str, path: str, size: int) -> bytes:
         """The first bytes of a file in a container; none when it is no plain file."""
         answer = self.get(
             f"{self.base_url}/v{self.api_version}/containers/{container}/archive",
@@ -136,14 +136,14 @@ class Client(docker.APIClient):
         parts = split_reference(reference)
         answer = self.get(
             f"{self.base_url}/v{self.api_version}/distribution/{reference}/json",
-            headers=self._credentials(parts[0] if parts else reference),
+            headers=self._registry_auth_headers(parts[0] if parts else reference),
             timeout=self.timeout,
         )
         # An engine that cannot reach the registry answers 500, as for a fault.
         is_fault = answer.status_code >= requests.codes.server_error
         return None if is_fault else answer.ok
 
-    def _credentials(self, name: str) -> dict[str, str]:
+    def _registry_auth_headers(self, name: str) -> dict[str, str]:
         """What `docker login` keeps for a registry, as it is now."""
         try:
             self.reload_config()

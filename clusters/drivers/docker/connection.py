@@ -73,22 +73,22 @@ class Connection:
         self._answer_seconds = answer_seconds
         self._identity = identity
         self._lock = threading.Lock()
-        self._dialled: Dialled | None = None
+        self._connected: Dialled | None = None
         self._verified_at = _NEVER
         self._failure: tuple[float, BackendError] | None = None
-        self._was_silent = False
+        self._timed_out = False
 
     @contextmanager
-    def asking(self) -> Iterator[Client]:
+    def use_client(self) -> Iterator[Client]:
         """A client for one call; BackendError when the engine refuses or is silent."""
-        dialled = self.dial()
+        dialled = self.connect()
         try:
             yield dialled.client
         except docker.errors.APIError as error:
-            raise self._refusal(error, dialled) from error
+            raise self._translate_error(error, dialled) from error
         except _EXPECTED as error:
             self._verified_at = _NEVER
-            self._was_silent = self._was_silent or is_silence(error)
+            self._timed_out = self._timed_out or is_silence(error)
             raise unreachable(error, dialled.engine) from error
         except Exception as error:
             if not _is_of_ssh(error):
@@ -96,7 +96,7 @@ class Connection:
             self.close()
             raise unreachable(error, dialled.engine) from error
 
-    def dial(self) -> Dialled:
+    def connect(self) -> Dialled:
         """The engine; whoever comes while another dials in vain need not try again."""
         came = time.monotonic()
         with self._lock:
@@ -105,11 +105,11 @@ class Connection:
             try:
                 dialled = self._current()
             except BackendError as error:
-                self._was_silent = is_silence(error)
-                rest = _REST_SECONDS if self._was_silent else 0.0
+                self._timed_out = is_silence(error)
+                rest = _REST_SECONDS if self._timed_out else 0.0
                 self._failure = (time.monotonic() + rest, error)
                 raise
-            self._was_silent = False
+            self._timed_out = False
             return dialled
 
     def check_identity(self, info: Mapping[str, Any], engine: EngineAddress) -> None:
@@ -121,34 +121,36 @@ class Connection:
         self._verified_at = time.monotonic()
 
     def _current(self) -> Dialled:
-        if self._dialled is None or self._dialled.pid != os.getpid():
-            return self._dial_anew()
-        if self._was_silent:
-            _knock(self._dialled)
+        if self._connected is None or self._connected.pid != os.getpid():
+            return self._reconnect()
+        if self._timed_out:
+            _knock(self._connected)
         if self._identity and time.monotonic() - self._verified_at > _VERIFY_EVERY:
-            info = _info(self._dialled)
+            info = _info(self._connected)
             if info is None:
-                self._dialled.client.close()
-                return self._dial_anew()
-            self.check_identity(info, self._dialled.engine)
-        return self._dialled
+                self._connected.client.close()
+                return self._reconnect()
+            self.check_identity(info, self._connected.engine)
+        return self._connected
 
-    def _dial_anew(self) -> Dialled:
+    def _reconnect(self) -> Dialled:
         engine = find_engine(self._address, self._certificates, os.environ)
-        self._dialled, info = _dial(
-            engine, self._answer_seconds, knocks=self._was_silent
+        self._connected, info = _dial(
+            engine, self._answer_seconds, knocks=self._timed_out
         )
         self.check_identity(info, engine)
-        return self._dialled
+        return self._connected
 
     def close(self) -> None:
         """Hang up; the next call dials again."""
         with self._lock:
-            if self._dialled is not None and self._dialled.pid == os.getpid():
-                self._dialled.client.close()
-            self._dialled = None
+            if self._connected is not None and self._connected.pid == os.getpid():
+                self._connected.client.close()
+            self._connected = None
 
-    def _refusal(self, error: docker.errors.APIError, dialled: Dialled) -> BackendError:
+    def _translate_error(
+        self, error: docker.errors.APIError, dialled: Dialled
+    ) -> BackendError:
         if speaks_otherwise(error):
             self.close()
             return api_changed(dialled.engine, words_of(error))
@@ -162,9 +164,9 @@ def _dial(
     client = _open(engine, answer_seconds)
     try:
         if knocks:
-            client.knock()
+            client.check_alive()
         api = agree(client.version(api_version=False), engine)
-        client.speak(api)
+        client.set_api_version(api)
         info: dict[str, Any] = client.info()
     except (docker.errors.APIError, ValueError) as error:
         client.close()
@@ -184,7 +186,7 @@ def _dial(
 
 def _knock(dialled: Dialled) -> None:
     try:
-        dialled.client.knock()
+        dialled.client.check_alive()
     except _EXPECTED as error:
         raise unreachable(error, dialled.engine) from error
 
@@ -205,7 +207,10 @@ def _info(dialled: Dialled) -> dict[str, Any] | None:
 def _open(engine: EngineAddress, answer_seconds: float) -> Client:
     if engine.over_ssh and importlib.util.find_spec("paramiko") is None:
         raise BackendError(
-            say("The panel needs the package paramiko for {url}.", url=engine.shown),
+            say(
+                "The panel needs the package paramiko for {url}.",
+                url=engine.display_url,
+            ),
             code="docker_ssh_missing",
             advice=say(
                 "Install it in the panel's Python environment: pip install "

@@ -53,7 +53,7 @@ class DockerDriver(Networks, Services, Restoration):
         self._engine.close()
 
     def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             pull = Pull(client, reference, self._stall_seconds)
             try:
                 pull.run(progress, stop)
@@ -63,12 +63,12 @@ class DockerDriver(Networks, Services, Restoration):
                 raise _not_pulled(client, reference, error) from error
 
     def create_volume(self, name: str, labels: Mapping[str, str]) -> None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             client.create_volume(name, labels=dict(labels))
 
     def remove_volume(self, name: str) -> None:
         """What a restore that was killed has left there would hold it."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 client.remove_volume(name)
             except docker.errors.NotFound:
@@ -84,7 +84,7 @@ class DockerDriver(Networks, Services, Restoration):
         body = recipe.container(launch)
         if self.find_volume(launch.volume) is None:
             raise _no_volume(launch.volume)
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             if "--initial-cluster-state=existing" in launch.flags:
                 remove_work(client, launch.volume)  # left by an interrupted restore
             try:
@@ -96,12 +96,12 @@ class DockerDriver(Networks, Services, Restoration):
 
     def start_instance(self, instance_id: str) -> None:
         """The engine answers as well when the container runs already."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             client.start(instance_id)
 
     def remove_instance(self, instance_id: str) -> None:
         """With it go the volumes that its image alone asked for; named ones stay."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 client.remove_container(instance_id, force=True, v=True)
             except docker.errors.NotFound:
@@ -112,16 +112,16 @@ class DockerDriver(Networks, Services, Restoration):
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
         """Into the volume of the data, for nothing else of a member is writable."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             client.put_archive(instance_id, DATA_DIR, archives.private(files))
 
     def stop_instance(self, instance_id: str) -> None:
         """An engine starts nothing again that it was told to stop."""
-        with self._engine.asking() as client:
-            client.end(instance_id, STOP_SECONDS)
+        with self._engine.use_client() as client:
+            client.stop_container(instance_id, STOP_SECONDS)
 
     def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             client.update_container(
                 instance_id,
                 restart_policy={  # type: ignore[arg-type]

@@ -39,7 +39,7 @@ class Etcdctl:
             raise shut
         return code, said
 
-    def gets_answer(self) -> bool:
+    def is_responding(self) -> bool:
         """Whether the member answers at all, if only to ask for credentials."""
         try:
             code, said = self._run(("endpoint", "status"))
@@ -47,7 +47,7 @@ class Etcdctl:
             return False
         return not code or is_wanted(said)
 
-    def told(self, *command: str) -> Any:
+    def run_json(self, *command: str) -> Any:
         """What it answers, which is JSON in its last line."""
         code, said = self.run(*command, "--write-out=json")
         lines = said.strip().splitlines()
@@ -64,6 +64,6 @@ class Etcdctl:
         if self._login and self.wants_login:
             environment["ETCDCTL_USER"] = self._login.user
             environment["ETCDCTL_PASSWORD"] = self._login.password
-        return self._client.run_inside(
+        return self._client.exec_command(
             self._container, asked, _ANSWER_SECONDS, environment
         )

@@ -24,11 +24,11 @@ _MOST_AHEAD = 30
 def look(connection: Connection, repository: str, pullable: Pullable) -> HostFacts:
     """The facts of a host; what is wrong with it is one of them."""
     try:
-        with connection.asking() as client:
+        with connection.use_client() as client:
             asked = time.time()
             engine = client.info()
             answered = time.time()
-            connection.check_identity(engine, connection.dial().engine)
+            connection.check_identity(engine, connection.connect().engine)
             _check_system(engine)
             tags = tags_of(client.images(name=familiar(repository)))
     except BackendError as error:
@@ -53,7 +53,7 @@ def look(connection: Connection, repository: str, pullable: Pullable) -> HostFac
 
 def free_bytes(connection: Connection, volume: str) -> int | None:
     """Free space for a volume of a local engine; the API does not report it."""
-    with connection.asking() as client:
+    with connection.use_client() as client:
         engine = client.info()
         if not _shares_disk(connection, engine):
             return None
@@ -111,7 +111,7 @@ def _pullable(
         for version in sorted(chain(*lines), reverse=True)
         if version not in present
     }
-    offered = {asked[answered] for answered in pullable.among(tuple(asked))}
+    offered = {asked[answered] for answered in pullable.filter_available(tuple(asked))}
     had = ({*line} & {*present, *offered} for line in lines)
     newest = {max(line) for line in had if line}
     return tuple(map(str, sorted(newest - {*present}, reverse=True)))
@@ -120,7 +120,7 @@ def _pullable(
 def _newest_of_lines(present: tuple[Version, ...]) -> Iterator[Version]:
     """The newest that is known of each line, or a newer one that is there."""
     for line in LINES.values():
-        there = (v for v in present if v.line == line.newest.line)
+        there = (v for v in present if v.major_minor == line.newest.major_minor)
         yield max([line.newest, *there])
 
 
@@ -136,7 +136,7 @@ def _series(first: Version, is_had: Callable[[Version], bool]) -> list[Version]:
 def _shares_disk(connection: Connection, engine: Mapping[str, Any]) -> bool:
     """Docker Desktop publishes ports here, but its data is in a machine of its own."""
     is_desktop = engine.get("OperatingSystem") == "Docker Desktop"
-    return connection.dial().is_local and not is_desktop
+    return connection.connect().is_local and not is_desktop
 
 
 def _disk(engine: Mapping[str, Any]) -> tuple[int | None, int | None]:

@@ -43,13 +43,13 @@ class Looking:
         self._repository = repository
         self._pullable = Pullable(engine)
         self._own_ids = inside.own_ids()
-        self._is_within: bool | None = None
+        self._in_container: bool | None = None
 
     def facts(self) -> HostFacts:
         return facts.look(self._engine, self._repository, self._pullable)
 
     def find_image(self, reference: str) -> ImageSeen | None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 image = client.inspect_image(  # type: ignore[no-untyped-call]
                     _exact(reference)
@@ -65,7 +65,7 @@ class Looking:
         return seen.network_seen(found) if found else None
 
     def subnets(self) -> tuple[str, ...]:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             listed = client.networks()
         return tuple(subnet for found in listed for subnet in seen.subnets_of(found))
 
@@ -74,18 +74,18 @@ class Looking:
         return next(seen.subnets_of(found), "") if found else ""
 
     def address_of(self, network: str, name: str) -> str:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             return neighbours.address_of(client, network, name)
 
     def find_volume(self, name: str) -> VolumeSeen | None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 return seen.volume_seen(client.inspect_volume(name))
             except docker.errors.NotFound:
                 return None
 
     def find_instance(self, name: str) -> InstanceSeen | None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 found = seen.instance_seen(client.inspect_container(name))
             except docker.errors.NotFound:
@@ -94,22 +94,22 @@ class Looking:
         return found if found.name == name else None
 
     def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             listed = client.containers(all=True, filters=_made_by(installation))
         return tuple(seen.instance_listed(container) for container in listed)
 
     def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             listed = client.volumes(filters=_made_by(installation))["Volumes"] or ()
         return tuple(seen.volume_seen(volume) for volume in listed)
 
     def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             listed = client.networks(filters=_made_by(installation))
         return tuple(seen.network_seen(network) for network in listed)
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             container = client.inspect_container(instance_id)
             try:
                 image = client.inspect_image(  # type: ignore[no-untyped-call]
@@ -120,18 +120,18 @@ class Looking:
         return config_of(container, image)
 
     def holds_data(self, instance_id: str) -> bool:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             return client.has_path(instance_id, f"{DATA_DIR}/{WRITTEN}")
 
     def names_on_network(self, network: str) -> Mapping[str, str]:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             return neighbours.names_taken(client, network)
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
         wanted = tuple(ports)
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             published = neighbours.published_ports(client, address, wanted)
-        if not self._engine.dial().is_local:
+        if not self._engine.connect().is_local:
             return published
         others = [port for port in wanted if port not in published]
         return {**taken_ports(address, others), **published}
@@ -150,7 +150,7 @@ class Looking:
         return f"{DATA_DIR}/{archives.FOLDER}"
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 written = client.logs(name, tail=min(lines, _MOST_LINES))
                 shown = written.decode(errors="replace").splitlines()
@@ -161,27 +161,27 @@ class Looking:
 
     def endpoint(self, name: str, published: str) -> str:
         """From within a container of the engine, members are reached by name."""
-        return f"{name}:{CLIENT_PORT}" if self._runs_inside() else published
+        return f"{name}:{CLIENT_PORT}" if self._runs_in_container() else published
 
     def published_udp(self, name: str, port: int) -> str:
         """Ports of a distant engine's own 127.0.0.1 are out of reach."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 container = client.inspect_container(name)
             except docker.errors.NotFound:
                 return ""
-        if self._runs_inside():
+        if self._runs_in_container():
             return seen.first_address(container, port)
-        is_here = self._engine.dial().is_local
+        is_here = self._engine.connect().is_local
         return seen.published_udp(container, port) if is_here else ""
 
-    def _runs_inside(self) -> bool:
-        if self._is_within is None:
-            self._is_within = self._own_container() is not None
-        return self._is_within
+    def _runs_in_container(self) -> bool:
+        if self._in_container is None:
+            self._in_container = self._own_container() is not None
+        return self._in_container
 
     def _network(self, name: str) -> dict[str, Any] | None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             listed = client.networks(names=[name])
         found = [network for network in listed if network["Name"] == name]
         found.sort(key=lambda n: (not _is_ours(n), n["Created"], n["Id"]))
@@ -190,7 +190,7 @@ class Looking:
     def _own_container(self) -> dict[str, Any] | None:
         if not self._own_ids:
             return None
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             return inside.own_container(client, self._own_ids)
 
 

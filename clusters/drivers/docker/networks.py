@@ -21,7 +21,7 @@ class Networks(Looking):
     ) -> None:
         pools = [docker.types.IPAMPool(subnet=subnet)] if subnet else []
         addresses = docker.types.IPAMConfig(pool_configs=pools)
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             client.create_network(
                 name,
                 driver="bridge",
@@ -31,17 +31,17 @@ class Networks(Looking):
             )
 
     def remove_network(self, network_id: str) -> None:
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 client.remove_network(network_id)
             except docker.errors.NotFound:
                 return
             except docker.errors.APIError as error:
-                if not self._take_panels_off(client, network_id):
+                if not self._disconnect_panel_containers(client, network_id):
                     raise _still_used(client, network_id, error) from error
                 client.remove_network(network_id)
 
-    def _take_panels_off(self, client: Client, network_id: str) -> int:
+    def _disconnect_panel_containers(self, client: Client, network_id: str) -> int:
         """Another worker of this panel may be on the network too; how many were."""
         own = self._own_container()
         panels = inside.panels_on(client, own, network_id) if own else []
@@ -56,7 +56,7 @@ class Networks(Looking):
                 say("The panel is not running in a container on this engine."),
                 code="panel_not_inside",
             )
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 client.connect_container_to_network(own["Id"], network)
             except docker.errors.APIError as error:
@@ -67,7 +67,7 @@ class Networks(Looking):
         own = self._own_container()
         if own is None:
             return
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             _disconnect(client, own["Id"], network)
 
     def connect_instance(
@@ -75,7 +75,7 @@ class Networks(Looking):
     ) -> None:
         """For a container that does not run, the engine would write down anything: so
         that its network is there, and what it is called, is looked at first."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             client.inspect_network(network)
             if _is_connected(client, network, instance_id, aliases):
                 return
@@ -89,7 +89,7 @@ class Networks(Looking):
 
     def disconnect_instance(self, network: str, instance_id: str) -> None:
         """One that is gone, or whose network is, is off the network as well."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             _disconnect(client, instance_id, network)
 
 

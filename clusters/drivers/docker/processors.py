@@ -37,7 +37,7 @@ def told(client: Client, container: str, log: Sequence[str]) -> tuple[str, ...]:
         return ()
     seen = client.inspect_container(container)
     program = str(seen["Path"])
-    header = client.read_start(seen["Id"], program, _MACHINE.stop)
+    header = client.read_file_head(seen["Id"], program, _MACHINE.stop)
     made_for = machine(header) or _of_image(client, seen["Image"])
     runs_on = str(client.version().get("Arch") or "")
     if not made_for or not runs_on or made_for == runs_on:

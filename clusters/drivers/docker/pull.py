@@ -42,11 +42,11 @@ class Layer:
 
     current: int = 0
     total: int = 0
-    told: tuple[str, Any] = ("", None)
+    last_event: tuple[str, Any] = ("", None)
 
     @property
     def is_done(self) -> bool:
-        return self.told[0] in _PULLED
+        return self.last_event[0] in _PULLED
 
 
 @dataclass(slots=True)
@@ -56,7 +56,7 @@ class Tally:
     status: str = ""
     layers: dict[str, Layer] = field(default_factory=dict)
 
-    def note(self, line: Line) -> bool:
+    def record(self, line: Line) -> bool:
         """Take in one line; whether it says anything new.
 
         Newer engines repeat themselves while nothing comes, and older ones count down
@@ -73,8 +73,8 @@ class Tally:
             layer.total = max(detail.get("total") or 0, layer.total, layer.current)
         elif self.status in _FETCHED:
             layer.current = layer.total
-        told, layer.told = layer.told, (self.status, detail.get("current"))
-        return layer.told != told and not self.status.startswith("Retrying")
+        told, layer.last_event = layer.last_event, (self.status, detail.get("current"))
+        return layer.last_event != told and not self.status.startswith("Retrying")
 
     def summary(self) -> dict[str, int | str]:
         layers = self.layers.values()
@@ -94,8 +94,8 @@ class Pull:
         self.reference = reference
         self._stall_seconds = stall_seconds
         self._lines: queue.SimpleQueue[Line | Exception | None] = queue.SimpleQueue()
-        self._given_up = threading.Event()
-        self._tally = Tally()
+        self._abandoned = threading.Event()
+        self._progress = Tally()
         self._reader = threading.Thread(
             target=self._read, args=(client,), name="docker-pull", daemon=True
         )
@@ -105,21 +105,21 @@ class Pull:
         try:
             self._follow(progress, stop)
         finally:
-            self._given_up.set()
+            self._abandoned.set()
 
     def _follow(self, progress: Progress, stop: Stop) -> None:
         moved_at = time.monotonic()
         while not stop():
-            moved, ended = self._take(stop)
+            moved, ended = self._drain(stop)
             if moved:
                 moved_at = time.monotonic()
-                progress(self._tally.summary())
+                progress(self._progress.summary())
             if ended:
                 return
             if time.monotonic() - moved_at > self._stall_seconds:
-                raise self._stalled()
+                raise self._stalled_error()
 
-    def _take(self, stop: Stop) -> tuple[bool, bool]:
+    def _drain(self, stop: Stop) -> tuple[bool, bool]:
         """What arrived within one tick, or until the stop: whether anything moved,
         whether it ended."""
         ends_at = time.monotonic() + min(_TICK_SECONDS, self._stall_seconds)
@@ -131,10 +131,10 @@ class Pull:
                 continue
             if line is None:
                 return moved, True
-            moved = self._tally.note(self._good(line)) or moved
+            moved = self._progress.record(self._raise_for_error(line)) or moved
         return moved, False
 
-    def _good(self, line: Line | Exception) -> Line:
+    def _raise_for_error(self, line: Line | Exception) -> Line:
         if isinstance(line, docker.errors.APIError):
             raise pull_refused(words_of(line), self.reference) from line
         if isinstance(line, Exception):
@@ -147,15 +147,15 @@ class Pull:
 
     def _read(self, client: Client) -> None:
         try:
-            for line in self._answer(client):
-                if self._given_up.is_set():
+            for line in self._stream_lines(client):
+                if self._abandoned.is_set():
                     return
                 self._lines.put(line)
             self._lines.put(None)
         except Exception as error:  # noqa: BLE001 (raised by who waits for the lines)
             self._lines.put(error)
 
-    def _answer(self, client: Client) -> Iterator[Line]:
+    def _stream_lines(self, client: Client) -> Iterator[Line]:
         silence = self._stall_seconds + _GRACE_SECONDS
         name, tag = name_and_tag(self.reference)
         with client.begin_pull(name, tag, silence) as response:
@@ -163,7 +163,7 @@ class Pull:
                 if line:
                     yield json.loads(line)
 
-    def _stalled(self) -> BackendError:
+    def _stalled_error(self) -> BackendError:
         seconds = round(self._stall_seconds)
         return BackendError(
             say(

@@ -24,51 +24,54 @@ class Pullable:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._lock = threading.Lock()
-        self._offered: dict[str, bool] = {}
+        self._available: dict[str, bool] = {}
         self._stale_at: dict[str, float] = {}
-        self._asking: threading.Thread | None = None
+        self._thread: threading.Thread | None = None
         self._has_waited = False
 
-    def among(self, references: Sequence[str]) -> frozenset[str]:
+    def filter_available(self, references: Sequence[str]) -> frozenset[str]:
         """Those that can be pulled, as far as is known in the time there is."""
         thread = self._refresh(references)
         if thread is not None and not self._has_waited:
             self._has_waited = True
             thread.join(FIRST_WAIT_SECONDS)
-        return frozenset(r for r in references if self._offered.get(r))
+        return frozenset(r for r in references if self._available.get(r))
 
     def has(self, reference: str) -> bool:
         """Whether it could be pulled when it was last asked for; asks nothing."""
-        return bool(self._offered.get(reference))
+        return bool(self._available.get(reference))
 
     def _refresh(self, references: Sequence[str]) -> threading.Thread | None:
         now = time.monotonic()
         with self._lock:
-            if self._asking is not None and self._asking.is_alive():
-                return self._asking
+            if self._thread is not None and self._thread.is_alive():
+                return self._thread
             stale = [r for r in references if self._stale_at.get(r, 0.0) <= now]
             if not stale:
                 return None
-            self._asking = threading.Thread(
-                target=self._ask, args=(stale,), name="docker-pullable", daemon=True
+            self._thread = threading.Thread(
+                target=self._query_all,
+                args=(stale,),
+                name="docker-pullable",
+                daemon=True,
             )
-            self._asking.start()
-            return self._asking
+            self._thread.start()
+            return self._thread
 
-    def _ask(self, references: Sequence[str]) -> None:
+    def _query_all(self, references: Sequence[str]) -> None:
         """Newest first; a registry that is silent once is not asked for the rest."""
         silent = False
         for reference in references:
-            answer = None if silent else self._answer(reference)
+            answer = None if silent else self._query(reference)
             silent = answer is None
             keep = _RETRY_SECONDS if silent else _KEEP_SECONDS
-            self._offered[reference] = bool(answer)
+            self._available[reference] = bool(answer)
             self._stale_at[reference] = time.monotonic() + keep
 
-    def _answer(self, reference: str) -> bool | None:
+    def _query(self, reference: str) -> bool | None:
         """Whether the registry has the image; None when it did not say."""
         try:
-            with self._connection.asking() as client:
+            with self._connection.use_client() as client:
                 return client.registry_has(reference)
         except BackendError:
             return None

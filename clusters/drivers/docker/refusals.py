@@ -26,16 +26,16 @@ _PUBLISHED = (
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Refusal:
-    """One thing that Docker says. Named groups of `words` are values of `text`."""
+    """One thing that Docker says. Named groups of `pattern` are values of `text`."""
 
-    words: str
+    pattern: str
     code: str
     text: Text
     advice: Text = NOTHING
 
-    def read(self, words: str) -> BackendError | None:
+    def match(self, words: str) -> BackendError | None:
         """The error, when these are the words."""
-        found = re.search(self.words, words, re.IGNORECASE)
+        found = re.search(self.pattern, words, re.IGNORECASE)
         if found is None:
             return None
         params = {**self.text.params, **found.groupdict(), "words": quote(words)}
@@ -44,7 +44,7 @@ class Refusal:
 
 
 DISK_FULL = Refusal(
-    words=r"no space left on device",
+    pattern=r"no space left on device",
     code="disk_full",
     text=say("The disk of the Docker engine is full."),
     advice=_DISK_FULL,
@@ -53,25 +53,25 @@ DISK_FULL = Refusal(
 _OBJECTS = (
     DISK_FULL,
     Refusal(
-        words=rf"{_PUBLISHED}(?:port is already allocated|address already in use)",
+        pattern=rf"{_PUBLISHED}(?:port is already allocated|address already in use)",
         code="port_in_use",
         text=say("Port {port} of {address} is already in use.", port=0, address=""),
         advice=_PORT_IN_USE,
     ),
     Refusal(
-        words=r"failed to listen on tcp socket: address already in use",
+        pattern=r"failed to listen on tcp socket: address already in use",
         code="port_in_use",
         text=say("One of the container's ports is already in use on the engine."),
         advice=_PORT_IN_USE,
     ),
     Refusal(
-        words=rf"{_PUBLISHED}cannot assign requested address",
+        pattern=rf"{_PUBLISHED}cannot assign requested address",
         code="address_not_here",
         text=say("{address} is not an address of the engine's machine.", address=""),
         advice=say("Choose a bind address of that machine, such as 127.0.0.1."),
     ),
     Refusal(
-        words=r"name \"?/?(?P<name>[\w.-]+)\"? (?:is already in use|already exists)",
+        pattern=r"name \"?/?(?P<name>[\w.-]+)\"? (?:is already in use|already exists)",
         code="name_taken",
         text=say("The name {name} is already in use on the engine.", name=""),
         advice=say(
@@ -80,13 +80,13 @@ _OBJECTS = (
         ),
     ),
     Refusal(
-        words=r"no such image: (?P<reference>\S+)",
+        pattern=r"no such image: (?P<reference>\S+)",
         code="image_not_found",
         text=say("The engine does not have the image {reference}.", reference=""),
         advice=say("Pull the image, or choose one that the engine has."),
     ),
     Refusal(
-        words=r"pool overlaps with other one",
+        pattern=r"pool overlaps with other one",
         code="subnet_taken",
         text=say("The subnet overlaps with another network of the engine."),
         advice=say(
@@ -95,19 +95,19 @@ _OBJECTS = (
         ),
     ),
     Refusal(
-        words=r"invalid subnet|netip\.ParsePrefix",
+        pattern=r"invalid subnet|netip\.ParsePrefix",
         code="subnet_invalid",
         text=say("The engine rejected the subnet: {words}"),
         advice=say("Use the form 10.1.2.0/24."),
     ),
     Refusal(
-        words=r"(?:^|networking: )address already in use$",
+        pattern=r"(?:^|networking: )address already in use$",
         code="address_taken",
         text=say("Another container on the network already uses this fixed address."),
         advice=say("Choose other addresses, or remove that container."),
     ),
     Refusal(
-        words=r"does not belong to any of this network's"
+        pattern=r"does not belong to any of this network's"
         r"|no configured subnet|networks with user configured subnets",
         code="address_not_on_network",
         text=say("The fixed address is not available on the network: {words}"),
@@ -117,13 +117,13 @@ _OBJECTS = (
         ),
     ),
     Refusal(
-        words=r"no available IPv\d addresses on this network",
+        pattern=r"no available IPv\d addresses on this network",
         code="network_full",
         text=say("The network has no free address left for another container."),
         advice=say("Remove containers from it, or use a network with a larger subnet."),
     ),
     Refusal(
-        words=r"non-overlapping|address pools have been fully subnetted",
+        pattern=r"non-overlapping|address pools have been fully subnetted",
         code="network_addresses_exhausted",
         text=say("The engine has no free subnet left for another network."),
         advice=say(
@@ -132,31 +132,31 @@ _OBJECTS = (
         ),
     ),
     Refusal(
-        words=r"\"/usr/local/bin/etcd\": (?:stat|permission|no such|executable)",
+        pattern=r"\"/usr/local/bin/etcd\": (?:stat|permission|no such|executable)",
         code="image_without_etcd",
         text=say("The image has no executable /usr/local/bin/etcd."),
         advice=say("Use the official etcd image, or an image with the same layout."),
     ),
     Refusal(
-        words=r"network (?P<name>[\w.-]+) not found",
+        pattern=r"network (?P<name>[\w.-]+) not found",
         code="network_missing",
         text=say("The network {name} does not exist on the engine.", name=""),
         advice=say("It was removed outside the panel. Try again."),
     ),
     Refusal(
-        words=r"no such container: (?P<name>[\w.-]+)",
+        pattern=r"no such container: (?P<name>[\w.-]+)",
         code="instance_missing",
         text=say("The container {name} does not exist on the engine.", name=""),
         advice=say("It was removed outside the panel. Try again."),
     ),
     Refusal(
-        words=r"volume is in use",
+        pattern=r"volume is in use",
         code="volume_in_use",
         text=say("The volume is still in use by a container: {words}"),
         advice=say("Remove that container first if it is no longer needed."),
     ),
     Refusal(
-        words=r"has active endpoints",
+        pattern=r"has active endpoints",
         code="network_in_use",
         text=say("Containers are still connected to the network: {words}"),
         advice=say("Disconnect or remove those containers first."),
@@ -171,7 +171,7 @@ def words_of(error: docker.errors.DockerException) -> str:
 
 
 def first_that_fits(refusals: Iterable[Refusal], words: str) -> BackendError | None:
-    return next((e for r in refusals if (e := r.read(words)) is not None), None)
+    return next((e for r in refusals if (e := r.match(words)) is not None), None)
 
 
 def refused(error: docker.errors.DockerException) -> BackendError:

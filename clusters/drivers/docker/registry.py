@@ -7,13 +7,13 @@ from clusters.drivers.docker.refusals import DISK_FULL, Refusal, first_that_fits
 _REFUSALS = (
     DISK_FULL,
     Refusal(
-        words=r"toomanyrequests|too many requests|rate limit",
+        pattern=r"toomanyrequests|too many requests|rate limit",
         code="pull_rate_limited",
         text=say("The registry's pull limit is reached: {words}"),
         advice=say("Wait, log in with docker login, or use a mirror."),
     ),
     Refusal(
-        words=r"unauthorized|authentication required|no basic auth|denied|forbidden"
+        pattern=r"unauthorized|authentication required|no basic auth|denied|forbidden"
         r"|authorization failed",
         code="pull_denied",
         text=say("The registry denied access to the image: {words}"),
@@ -23,13 +23,13 @@ _REFUSALS = (
         ),
     ),
     Refusal(
-        words=r"no match(?:ing manifest)? for|does not match the specified platform",
+        pattern=r"no match(?:ing manifest)? for|does not match the specified platform",
         code="image_wrong_platform",
         text=say("The image is not available for this engine's processor: {words}"),
         advice=say("Choose an image for this processor."),
     ),
     Refusal(
-        words=r"connection refused|no such host|server misbehaving|network is unreach"
+        pattern=r"connection refused|no such host|server misbehaving|network is unreach"
         r"|no route to host|i/o timeout|timeout|deadline exceeded|\btls:|x509"
         r"|certificate|HTTP response to HTTPS client|connection reset|\bEOF\b"
         r"|proxyconnect|status(?: code)?:? ?50\d|50\d (?:internal|bad|service|gateway)",

@@ -48,7 +48,7 @@ class Restoration(Looking):
         """Only a container that ended without an error proves a restore, so a volume
         that is there already is made anew."""
         name = f"{asked.volume}-restore"
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             _remove(client, name, asked.volume)
             client.create_volume(asked.volume, labels=dict(asked.labels))
             made = _create(client, recipe.restoring(asked), name)
@@ -64,7 +64,7 @@ class Restoration(Looking):
 
     def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
         name = f"{asked.volume}-member"
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             _remove(client, name)
             try:
                 self.restore_volume(asked, lambda _: None, stop)
@@ -84,7 +84,7 @@ class Restoration(Looking):
     def wal_position(self, asked: Rescuing) -> wal.Position | None:
         copy = f"{asked.volume}-rescue"
         names = _rescuers(copy)
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             _remove_all(client, names, copy)
             holder = _create(client, recipe.holder(asked, asked.volume), names[0])
             try:
@@ -97,7 +97,7 @@ class Restoration(Looking):
         """The copy passes through the panel, for engines copy no volumes."""
         copy = f"{asked.volume}-rescue"
         names = _rescuers(copy)
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             _remove_all(client, names, copy)
             try:
                 old = _create(client, recipe.holder(asked, asked.volume), names[0])
@@ -107,7 +107,7 @@ class Restoration(Looking):
                 client.start(made)
                 if not _becomes_ready(client, made, stop):
                     raise copy_did_not_start(_log(client, made))
-                client.end(made, STOP_SECONDS)  # flushes the database
+                client.stop_container(made, STOP_SECONDS)  # flushes the database
                 pieces, _ = client.get_archive(made, f"{DATA_DIR}/{DATABASE}")
                 data_directory.download(pieces, scratch)
             finally:
@@ -174,7 +174,7 @@ def _log(client: Client, container: str) -> list[str]:
 def _becomes_ready(client: Client, made: str, stop: Stop) -> bool:
     """etcd answers clients only after it has applied its WAL and elected a leader."""
     ends = time.monotonic() + START_SECONDS
-    while not Etcdctl(client, made, None).gets_answer():
+    while not Etcdctl(client, made, None).is_responding():
         if stop():
             raise cut_off()
         is_over = not client.inspect_container(made)["State"]["Running"]
@@ -196,10 +196,10 @@ def _await_writes(client: Client, made: str, etcdctl: Etcdctl, stop: Stop) -> No
 
 def _asked(etcdctl: Etcdctl, revision: int) -> Restored:
     whole = ("get", "", "--from-key", "--keys-only", "--limit=1", f"--rev={revision}")
-    counted = etcdctl.told(*whole)
+    counted = etcdctl.run_json(*whole)
     # Before 3.5.10, etcd hashes a compacted latest revision only if asked for 0.
     at = 0 if counted["header"]["revision"] == revision else revision
-    hashed = etcdctl.told("endpoint", "hashkv", f"--rev={at}")
+    hashed = etcdctl.run_json("endpoint", "hashkv", f"--rev={at}")
     known = hashed[0]["HashKV"]
     return Restored(
         revision=counted["header"]["revision"],

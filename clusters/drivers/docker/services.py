@@ -16,7 +16,7 @@ class Services(Looking):
 
     def create_service(self, service: Service) -> None:
         body = recipe.service(service)
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             try:
                 client.create_container_from_config(  # type: ignore[no-untyped-call]
                     body, service.name
@@ -34,7 +34,7 @@ class Services(Looking):
 
     def start_service(self, instance_id: str, files: Mapping[str, str]) -> None:
         """What was put before is put again: whether all of it was, nobody can tell."""
-        with self._engine.asking() as client:
+        with self._engine.use_client() as client:
             for folder, archive in archives.by_folder(files).items():
                 client.put_archive(instance_id, folder, archive)
             client.start(instance_id)

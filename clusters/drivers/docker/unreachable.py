@@ -36,7 +36,7 @@ def is_silence(error: BaseException) -> bool:
 
 def too_slow(address: EngineAddress) -> Unavailable:
     return Unavailable(
-        say("The Docker engine at {url} responds too slowly.", url=address.shown),
+        say("The Docker engine at {url} responds too slowly.", url=address.display_url),
         code="docker_not_answering",
         advice=say("Check whether docker info responds. If not, restart the engine."),
     )
@@ -46,7 +46,7 @@ def api_changed(address: EngineAddress, words: str) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} was just upgraded or replaced: {words}",
-            url=address.shown,
+            url=address.display_url,
             words=quote(words, 200),
         ),
         code="docker_not_answering",
@@ -58,7 +58,7 @@ def wants_tls(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} accepts only TLS connections.",
-            url=address.shown,
+            url=address.display_url,
         ),
         code="docker_tls_failed",
         advice=say(
@@ -70,7 +70,7 @@ def wants_tls(address: EngineAddress) -> Unavailable:
 
 def not_an_engine(address: EngineAddress) -> Unavailable:
     return Unavailable(
-        say("The server at {url} is not a Docker engine.", url=address.shown),
+        say("The server at {url} is not a Docker engine.", url=address.display_url),
         code="docker_not_an_engine",
         advice=say("Check the address of the host, or DOCKER_HOST."),
     )
@@ -78,7 +78,10 @@ def not_an_engine(address: EngineAddress) -> Unavailable:
 
 def engine_changed(address: EngineAddress) -> Unavailable:
     return Unavailable(
-        say("The Docker engine at {url} is not the same as before.", url=address.shown),
+        say(
+            "The Docker engine at {url} is not the same as before.",
+            url=address.display_url,
+        ),
         code="engine_changed",
         advice=say(
             "The panel changes nothing there. Restore the engine that has the "
@@ -92,7 +95,7 @@ def _absent(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The Docker socket {path} does not exist.",
-            path=address.tell(str(address.socket)),
+            path=address.format_location(str(address.socket)),
         ),
         code="docker_socket_absent",
         advice=say(
@@ -107,7 +110,7 @@ def _forbidden(address: EngineAddress) -> Unavailable:
         say(
             "{user} has no permission to use the Docker socket {path}.",
             user=user,
-            path=address.tell(str(address.socket)),
+            path=address.format_location(str(address.socket)),
         ),
         code="docker_permission_denied",
         advice=say(
@@ -123,7 +126,7 @@ def _refused(address: EngineAddress) -> Unavailable:
         return Unavailable(
             say(
                 "{path} is not a socket.",
-                path=address.tell(str(address.socket)),
+                path=address.format_location(str(address.socket)),
             ),
             code="docker_socket_absent",
             advice=say(
@@ -133,7 +136,7 @@ def _refused(address: EngineAddress) -> Unavailable:
             ),
         )
     return Unavailable(
-        say("No Docker engine is listening at {url}.", url=address.shown),
+        say("No Docker engine is listening at {url}.", url=address.display_url),
         code="docker_not_answering",
         advice=_START,
     )
@@ -143,7 +146,7 @@ def _silent(address: EngineAddress, words: Text) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} does not answer: {words}",
-            url=address.shown,
+            url=address.display_url,
             words=words,
         ),
         code="docker_not_answering",
@@ -166,7 +169,7 @@ def _client_unknown(address: EngineAddress) -> Unavailable:
         say(
             "The Docker engine at {url} closed the connection. The panel had no "
             "client certificate to present.",
-            url=address.shown,
+            url=address.display_url,
         ),
         code="docker_tls_failed",
         advice=say(
@@ -181,7 +184,7 @@ def _client_unknown(address: EngineAddress) -> Unavailable:
 def _tls_failed(error: ssl.SSLError, address: EngineAddress) -> Unavailable:
     if error.reason == "WRONG_VERSION_NUMBER":
         return Unavailable(
-            say("The server at {url} does not use TLS.", url=address.shown),
+            say("The server at {url} does not use TLS.", url=address.display_url),
             code="docker_tls_failed",
             advice=say(
                 "Check the port: Docker uses 2376 for TLS. A local engine does not "
@@ -192,7 +195,7 @@ def _tls_failed(error: ssl.SSLError, address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The TLS connection to the Docker engine at {url} failed: {words}",
-            url=address.shown,
+            url=address.display_url,
             words=quote(error.reason or str(error), 200),
         ),
         code="docker_tls_failed",

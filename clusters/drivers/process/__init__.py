@@ -98,7 +98,7 @@ class ProcessDriver:
         self._volumes = Folders(self._root / VOLUMES, "volume.json")
 
     def facts(self) -> HostFacts:
-        binaries, to_fetch = self._binaries(), self._releases.to_fetch()
+        binaries, to_fetch = self._binaries(), self._releases.downloadable_versions()
         if not binaries and not to_fetch:
             return HostFacts(
                 usable=False,
@@ -141,7 +141,7 @@ class ProcessDriver:
         """
         version = Version.parse(reference) or image_version(reference)
         if version is not None:
-            self._releases.use(version)
+            self._releases.mark_used(version)
         binary = self._binary(version)
         if binary is None:
             return None
@@ -152,26 +152,26 @@ class ProcessDriver:
     def find_volume(self, name: str) -> VolumeSeen | None:
         with refusals_told(self._root):
             if not self._volumes.exists(name):
-                self._volumes.end_removal(name)
+                self._volumes.finish_removal(name)
                 return None
-            labels = self._volumes.card(name).get("labels", {})
+            labels = self._volumes.read_metadata(name).get("labels", {})
             return volume_at(self._volumes.path(name), labels)
 
     def find_instance(self, name: str) -> InstanceSeen | None:
         with refusals_told(self._root):
             if not self._instances.exists(name):
-                self._instances.end_removal(name)
+                self._instances.finish_removal(name)
                 return None
-            return self._seen(name, self._instances.card(name))
+            return self._observe_instance(name, self._instances.read_metadata(name))
 
     def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
         with refusals_told(self._root):
-            made = self._instances.labelled(_OWNER, installation)
-            return tuple(self._seen(name, card) for name, card in made)
+            made = self._instances.with_label(_OWNER, installation)
+            return tuple(self._observe_instance(name, card) for name, card in made)
 
     def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
         with refusals_told(self._root):
-            made = self._volumes.labelled(_OWNER, installation)
+            made = self._volumes.with_label(_OWNER, installation)
             return tuple(
                 ObjectSeen(id=n, name=n, labels=card["labels"]) for n, card in made
             )
@@ -198,7 +198,7 @@ class ProcessDriver:
         """Fetch the release with this version, for all process hosts of the panel."""
         version = Version.parse(reference) or image_version(reference)
         if version is None:
-            raise self._no_such_etcd(reference)
+            raise self._missing_etcd_error(reference)
         self._releases.fetch(version, progress, stop)
 
     def create_volume(self, name: str, labels: Mapping[str, str]) -> None:
@@ -218,12 +218,12 @@ class ProcessDriver:
 
     def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
         binaries = self._binaries()
-        tool, binary = restoring.tool_of(binaries), self._binary_of(asked.version)
+        tool, binary = restoring.tool_of(binaries), self._require_binary(asked.version)
 
         def fill(data: Path) -> None:
             restoring.restore(tool, asked, data, lambda _: None, stop)
 
-        folder = self._trial_folder(asked.labels)
+        folder = self._temporary_member_folder(asked.labels)
         member = restoring.alone(folder, binary.path, fill, _environment())
         with refusals_told(self._root), login_of_its_time(), member as endpoint:
             if not restoring.becomes_ready(endpoint, folder, stop):
@@ -240,8 +240,8 @@ class ProcessDriver:
     @contextmanager
     def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002 (the copy is local)
         data = self._volumes.path(asked.volume) / DATA
-        etcd = self._binary_of(asked.version).path
-        folder = self._trial_folder(asked.labels)
+        etcd = self._require_binary(asked.version).path
+        folder = self._temporary_member_folder(asked.labels)
         fill = partial(data_directory.copy_committed, data)
         member = restoring.alone(folder, etcd, fill, _environment(), FORGET_OTHERS)
         with refusals_told(self._root), member as endpoint:
@@ -251,12 +251,14 @@ class ProcessDriver:
                 """A graceful shutdown flushes the database."""
             yield Rescued(database=folder / DATA / DATABASE)
 
-    def _trial_folder(self, labels: Mapping[str, str]) -> Path:
+    def _temporary_member_folder(self, labels: Mapping[str, str]) -> Path:
         """One for each cluster, which runs one operation at a time."""
         return self._root / f"trial-{labels.get(f'{LABEL}.cluster', '')}"
 
     def remove_volume(self, name: str) -> None:
-        users = [n for n, c in self._instances.cards() if c.get("volume") == name]
+        users = [
+            n for n, c in self._instances.iter_metadata() if c.get("volume") == name
+        ]
         if users:
             raise BackendError(
                 say(
@@ -269,7 +271,7 @@ class ProcessDriver:
             self._volumes.remove(name)
 
     def create_instance(self, launch: Launch) -> None:
-        binary = self._binary_of(launch.version)
+        binary = self._require_binary(launch.version)
         self._check_volume(launch.volume)
         if launch.name_servers:
             raise _no_name_servers()
@@ -283,18 +285,18 @@ class ProcessDriver:
         }
         with refusals_told(self._root):
             # Left by a restore that was killed and is now rolled back.
-            restoring.clear(self._trial_folder(launch.labels))
+            restoring.clear(self._temporary_member_folder(launch.labels))
             self._instances.create(launch.name, card)
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        name, _ = self._by_id(instance_id)
+        name, _ = self._get_instance(instance_id)
         with refusals_told(self._root):
             self._instances.put(name, _FILES, files)
 
     def start_instance(self, instance_id: str) -> None:
         """Start it unless it runs; two workers that start it at once start it once."""
-        name, card = self._by_id(instance_id)
-        binary = self._binary_of(card["version"])
+        name, card = self._get_instance(instance_id)
+        binary = self._require_binary(card["version"])
         self._check_volume(card["volume"])
         folder = self._instances.path(name)
         check_no_original(self._instances, name, self._root)
@@ -305,15 +307,17 @@ class ProcessDriver:
             control.start(folder, argv, _environment())
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
-        return config_of(self._by_id(instance_id)[1])
+        return config_of(self._get_instance(instance_id)[1])
 
     def holds_data(self, instance_id: str) -> bool:
-        _, card = self._by_id(instance_id)
+        _, card = self._get_instance(instance_id)
         return bool(volume_at(self._volumes.path(card["volume"]), {}).holds_data)
 
     def remove_instance(self, instance_id: str) -> None:
         """End the process and forget it; its data stays."""
-        found = [n for n, c in self._instances.cards() if c.get("id") == instance_id]
+        found = [
+            n for n, c in self._instances.iter_metadata() if c.get("id") == instance_id
+        ]
         for name in found:
             folder = self._instances.path(name)
             # Gone in the meantime is as good as removed here.
@@ -322,7 +326,7 @@ class ProcessDriver:
                 self._instances.remove(name)
 
     def stop_instance(self, instance_id: str) -> None:
-        name, _ = self._by_id(instance_id)
+        name, _ = self._get_instance(instance_id)
         with (
             refusals_told(self._root),
             control.ended(self._instances.path(name), STOP_SECONDS),
@@ -335,14 +339,14 @@ class ProcessDriver:
     def _binary(self, version: Version | None) -> Binary | None:
         return next((b for b in self._binaries() if b.version == version), None)
 
-    def _binary_of(self, version: str) -> Binary:
+    def _require_binary(self, version: str) -> Binary:
         binary = self._binary(Version.parse(version))
         if binary is None:
-            raise self._no_such_etcd(version)
+            raise self._missing_etcd_error(version)
         return binary
 
-    def _by_id(self, instance_id: str) -> tuple[str, dict[str, Any]]:
-        for name, card in self._instances.cards():
+    def _get_instance(self, instance_id: str) -> tuple[str, dict[str, Any]]:
+        for name, card in self._instances.iter_metadata():
             if card.get("id") == instance_id:
                 return name, card
         raise BackendError(
@@ -359,7 +363,7 @@ class ProcessDriver:
                 advice=REPLACE,
             )
 
-    def _no_such_etcd(self, version: str) -> BackendError:
+    def _missing_etcd_error(self, version: str) -> BackendError:
         return BackendError(
             say(
                 "etcd {version} was not found in {places}.",
@@ -373,7 +377,7 @@ class ProcessDriver:
             ),
         )
 
-    def _seen(self, name: str, card: Mapping[str, Any]) -> InstanceSeen:
+    def _observe_instance(self, name: str, card: Mapping[str, Any]) -> InstanceSeen:
         life = control.look(self._instances.path(name))
         if life.process is not None:
             state = RunState.RUNNING

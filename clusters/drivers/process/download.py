@@ -66,7 +66,7 @@ def pieces(
                 raise _too_large(url, most)
             yield piece
     finally:
-        reader.given_up.set()
+        reader.abandoned.set()
 
 
 class _Reader(threading.Thread):
@@ -76,15 +76,15 @@ class _Reader(threading.Thread):
         super().__init__(name="release-download", daemon=True)
         self.url = url
         self.stall_seconds = stall_seconds
-        self.given_up = threading.Event()
-        self.came: queue.Queue[Piece | Exception | None] = queue.Queue(_WAITING)
+        self.abandoned = threading.Event()
+        self.chunks: queue.Queue[Piece | Exception | None] = queue.Queue(_WAITING)
 
     def run(self) -> None:
         try:
             self._read()
-            self._hand_on(None)
+            self._enqueue(None)
         except Exception as error:  # noqa: BLE001 (raised by who waits for the pieces)
-            self._hand_on(error)
+            self._enqueue(error)
 
     def _read(self) -> None:
         silence = self.stall_seconds + _GRACE_SECONDS
@@ -101,14 +101,14 @@ class _Reader(threading.Thread):
             total = int(length) if length.isascii() and length.isdigit() else 0
             # Not as requests reads it: that unpacks what some servers mark as packed.
             for content in answer.raw.stream(_PIECE, decode_content=False):
-                self._hand_on(Piece(content, total))
-                if self.given_up.is_set():
+                self._enqueue(Piece(content, total))
+                if self.abandoned.is_set():
                     return
 
-    def _hand_on(self, thing: Piece | Exception | None) -> None:
-        while not self.given_up.is_set():
+    def _enqueue(self, thing: Piece | Exception | None) -> None:
+        while not self.abandoned.is_set():
             try:
-                self.came.put(thing, timeout=_STOP_SECONDS)
+                self.chunks.put(thing, timeout=_STOP_SECONDS)
             except queue.Full:
                 continue
             return
@@ -118,7 +118,7 @@ def _coming(reader: _Reader, stop: Stop) -> Iterator[Piece]:
     moved_at = time.monotonic()
     while not stop():
         try:
-            thing = reader.came.get(timeout=_STOP_SECONDS)
+            thing = reader.chunks.get(timeout=_STOP_SECONDS)
         except queue.Empty:
             if time.monotonic() - moved_at > reader.stall_seconds:
                 raise _stalled(reader) from None

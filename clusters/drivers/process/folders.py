@@ -30,21 +30,21 @@ class Folders:
     """Those of one kind, each described by a JSON file of one name."""
 
     def __init__(self, place: Path, card: str) -> None:
-        self._place = place
-        self._card = card
+        self._root = place
+        self._metadata_file = card
 
-    def at(self, place: Path) -> "Folders":
+    def with_root(self, place: Path) -> "Folders":
         """Those of the same kind at another place."""
-        return Folders(place, self._card)
+        return Folders(place, self._metadata_file)
 
     def path(self, name: str) -> Path:
         if _NAME.fullmatch(name) is None:
             raise _not_a_name(name)
-        return self._place / name
+        return self._root / name
 
     def names(self) -> list[str]:
         try:
-            found = os.listdir(self._place)  # noqa: PTH208 (names are all it takes)
+            found = os.listdir(self._root)  # noqa: PTH208 (names are all it takes)
         except FileNotFoundError:
             return []
         return sorted(name for name in found if _NAME.fullmatch(name))
@@ -52,23 +52,29 @@ class Folders:
     def exists(self, name: str) -> bool:
         return os.path.lexists(self.path(name))
 
-    def is_real(self, name: str) -> bool:
+    def is_directory(self, name: str) -> bool:
         """Whether it is a folder of its own, not a link to somewhere else."""
         path = self.path(name)
         return path.is_dir() and not path.is_symlink()
 
-    def card(self, name: str) -> dict[str, Any]:
+    def read_metadata(self, name: str) -> dict[str, Any]:
         """What its file says; nothing when it is not one of the panel's folders."""
-        return read_json(self.path(name) / self._card) if self.is_real(name) else {}
+        return (
+            read_json(self.path(name) / self._metadata_file)
+            if self.is_directory(name)
+            else {}
+        )
 
-    def cards(self) -> Iterator[tuple[str, dict[str, Any]]]:
+    def iter_metadata(self) -> Iterator[tuple[str, dict[str, Any]]]:
         for name in self.names():
-            if card := self.card(name):
+            if card := self.read_metadata(name):
                 yield name, card
 
-    def labelled(self, label: str, value: str) -> Iterator[tuple[str, dict[str, Any]]]:
+    def with_label(
+        self, label: str, value: str
+    ) -> Iterator[tuple[str, dict[str, Any]]]:
         """Those on whose card the label has the value."""
-        for name, card in self.cards():
+        for name, card in self.iter_metadata():
             if card.get("labels", {}).get(label) == value:
                 yield name, card
 
@@ -82,16 +88,16 @@ class Folders:
         """Make a folder with its card and empty folders, in one visible act, once
         `fill` has put into them what belongs there."""
         target = self.path(name)
-        self._place.mkdir(mode=_PRIVATE, parents=True, exist_ok=True)
-        self._clear_drafts()
-        draft = self._place / f".new-{secrets.token_hex(8)}"
+        self._root.mkdir(mode=_PRIVATE, parents=True, exist_ok=True)
+        self._remove_stale_staging()
+        draft = self._root / f".new-{secrets.token_hex(8)}"
         draft.mkdir(mode=_PRIVATE)
         try:
             for folder in inside:
                 (draft / folder).mkdir(mode=_PRIVATE)
             if fill is not None:
                 fill(draft)
-            write_json(draft / self._card, card, durable=True)
+            write_json(draft / self._metadata_file, card, durable=True)
             if self.exists(name):
                 raise _taken(name)
             fence.check()
@@ -100,11 +106,11 @@ class Folders:
             raise _taken(name) if self.exists(name) else error from error
         finally:
             shutil.rmtree(draft, ignore_errors=True)
-        sync_folder(self._place)
+        sync_folder(self._root)
 
-    def _clear_drafts(self) -> None:
+    def _remove_stale_staging(self) -> None:
         """Drop what makers left that were killed on their way."""
-        for draft in self._place.glob(".new-*"):
+        for draft in self._root.glob(".new-*"):
             with suppress(OSError):
                 if time.time() - draft.stat().st_mtime > _STALE_SECONDS:
                     shutil.rmtree(draft, ignore_errors=True)
@@ -135,20 +141,20 @@ class Folders:
                 code="foreign_object",
                 advice=say("Remove the link if it is not needed."),
             )
-        self.end_removal(name)
+        self.finish_removal(name)
         fence.check()
         with suppress(FileNotFoundError):
-            path.rename(self._going(name))
+            path.rename(self._trash_path(name))
             # Whoever waited for its process may write down the exit code just now.
-            self.end_removal(name)
-            shutil.rmtree(self._going(name))
+            self.finish_removal(name)
+            shutil.rmtree(self._trash_path(name))
 
-    def end_removal(self, name: str) -> None:
+    def finish_removal(self, name: str) -> None:
         """Drop what a remover left that was killed on its way; by name it is gone."""
-        shutil.rmtree(self._going(name), ignore_errors=True)
+        shutil.rmtree(self._trash_path(name), ignore_errors=True)
 
-    def _going(self, name: str) -> Path:
-        return self._place / f".gone-{name}"
+    def _trash_path(self, name: str) -> Path:
+        return self._root / f".gone-{name}"
 
 
 def _not_a_name(name: str) -> BackendError:

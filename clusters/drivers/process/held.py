@@ -26,7 +26,9 @@ def volume_at(folder: Path, labels: Mapping[str, str]) -> VolumeSeen:
             why=quote(error.strerror or str(error)),
         )
         cure = _cure(folder, error)
-        return VolumeSeen(id=name, name=name, labels=labels, refusal=refusal, cure=cure)
+        return VolumeSeen(
+            id=name, name=name, labels=labels, read_error=refusal, advice=cure
+        )
     return VolumeSeen(id=name, name=name, labels=labels, holds_data=holds_data)
 
 

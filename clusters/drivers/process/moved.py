@@ -60,8 +60,8 @@ def _runs_at(place: Path, instances: Folders, name: str, root: Path) -> bool:
     """Whether the original is there, and any of its members runs."""
     if not place.is_dir() or place.samefile(root):
         return False
-    there = instances.at(place / instances.path(name).parent.name)
+    there = instances.with_root(place / instances.path(name).parent.name)
     # Another panel may have moved in there since: its members are no original.
-    owner = instances.card(name).get("labels", {}).get(_OWNER, "")
-    ours = [there.path(other) for other, _ in there.labelled(_OWNER, owner)]
+    owner = instances.read_metadata(name).get("labels", {}).get(_OWNER, "")
+    ours = [there.path(other) for other, _ in there.with_label(_OWNER, owner)]
     return any(control.look(path).process for path in ours)

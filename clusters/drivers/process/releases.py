@@ -67,13 +67,13 @@ class Releases:
         """Each with an etcd, as far as nobody damaged it."""
         return tuple(self._folder / name for name in self._names())
 
-    def to_fetch(self) -> tuple[str, ...]:
+    def downloadable_versions(self) -> tuple[str, ...]:
         """The newest release of each line, newest first; none when it is turned off."""
         if not self._address or archive_suffix() is None:
             return ()
         return tuple(str(LINES[line].newest) for line in sorted(LINES, reverse=True))
 
-    def use(self, version: Version) -> None:
+    def mark_used(self, version: Version) -> None:
         """Note that somebody wants it, so that it stays for another day."""
         with suppress(OSError):
             os.utime(self._folder / str(version))
@@ -87,8 +87,8 @@ class Releases:
             raise _no_archive(version)
         inside = f"etcd-v{version}-{suffix.partition('.')[0]}"
         name = f"etcd-v{version}-{suffix}"
-        with refusals_told(self._folder), self._draft() as draft:
-            expected = self._published_sum(version, name, stop)
+        with refusals_told(self._folder), self._staging_folder() as draft:
+            expected = self._get_published_checksum(version, name, stop)
             archive = draft / name
             found = self._download(version, archive, progress, stop)
             if stop():
@@ -99,12 +99,12 @@ class Releases:
             archive.unlink()
             if version_of(draft / "etcd") != version:
                 raise _does_not_run(version, self._url(version, name))
-            self._put_in_place(draft, version)
+            self._install(draft, version)
 
     def remove_unused(self) -> None:
         """Drop releases that no member has and nobody wanted for a day."""
         with suppress(OSError):
-            self._clear_drafts()
+            self._remove_stale_staging()
             for name in self._names():
                 folder = self._folder / name
                 if _is_stale(folder) and not self._is_in_use(name):
@@ -112,7 +112,7 @@ class Releases:
 
     def _remove(self, folder: Path) -> None:
         """Aside first: somebody may have wanted it a moment before."""
-        aside = self._aside()
+        aside = self._temporary_path()
         folder.rename(aside)
         if _is_stale(aside) and not self._is_in_use(folder.name):
             shutil.rmtree(aside, ignore_errors=True)
@@ -134,7 +134,7 @@ class Releases:
     def _url(self, version: Version, name: str) -> str:
         return f"{self._address}/v{version}/{name}"
 
-    def _published_sum(self, version: Version, name: str, stop: Stop) -> str:
+    def _get_published_checksum(self, version: Version, name: str, stop: Stop) -> str:
         """What the archive must have; a release without it is for other machines."""
         url = self._url(version, _SUMS)
         come = pieces(url, _MOST_SUMS, stop, self._stall_seconds)
@@ -178,7 +178,7 @@ class Releases:
                 advice=_CHECK,
             ) from error
 
-    def _put_in_place(self, draft: Path, version: Version) -> None:
+    def _install(self, draft: Path, version: Version) -> None:
         """Unless another worker was quicker; a damaged one makes room."""
         target = self._folder / str(version)
         fence.check()
@@ -186,24 +186,24 @@ class Releases:
             draft.rename(target)
         except OSError:
             if version_of(target / "etcd") != version:
-                target.rename(self._aside())
+                target.rename(self._temporary_path())
                 draft.rename(target)
 
     @contextmanager
-    def _draft(self) -> Iterator[Path]:
+    def _staging_folder(self) -> Iterator[Path]:
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        draft = self._aside()
+        draft = self._temporary_path()
         draft.mkdir(mode=0o700)
         try:
             yield draft
         finally:
             shutil.rmtree(draft, ignore_errors=True)
 
-    def _aside(self) -> Path:
+    def _temporary_path(self) -> Path:
         """A place that counts as no release, and that is cleared in time."""
         return self._folder / f".new-{secrets.token_hex(8)}"
 
-    def _clear_drafts(self) -> None:
+    def _remove_stale_staging(self) -> None:
         for draft in self._folder.glob(".new-*"):
             if _is_stale(draft):
                 shutil.rmtree(draft, ignore_errors=True)

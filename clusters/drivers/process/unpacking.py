@@ -62,12 +62,12 @@ class _Limited:
 
     def __init__(self, file: _Readable) -> None:
         self._file = file
-        self._left = MOST_UNPACKED
+        self._remaining = MOST_UNPACKED
 
     def read(self, size: int = -1, /) -> bytes:
-        content = self._file.read(self._left + 1 if size < 0 else size)
-        self._left -= len(content)
-        if self._left < 0:
+        content = self._file.read(self._remaining + 1 if size < 0 else size)
+        self._remaining -= len(content)
+        if self._remaining < 0:
             raise ArchiveError("it unpacks to too much")
         return content
 

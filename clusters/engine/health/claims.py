@@ -22,7 +22,7 @@ MAX_INTERVAL_SECONDS = 10.0
 # Between the two, the interval grows with the number of clusters to hold this rate.
 CHECKS_PER_SECOND = 100
 
-_PAUSING = kinds(lambda rules: rules.pauses_watch)
+_PAUSING = kinds(lambda rules: rules.pauses_health_checks)
 
 
 class Claim(NamedTuple):

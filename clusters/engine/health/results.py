@@ -131,7 +131,9 @@ class _Batch:
             return False
         for member in result.members:
             self._replace(self._members.get(member.member_id), member)
-        reached = result.reached.beside(Reached.of(stored), Reached.of(start.previous))
+        reached = result.reached.merge(
+            Reached.from_facts(stored), Reached.from_facts(start.previous)
+        )
         result.observation.facts |= start.as_facts() | reached.as_facts()
         self._replace(old, result.observation)
         if result.space and space_samples.is_due(old.seen_at if old else None):

@@ -21,16 +21,16 @@ class LeaseLostError(Exception):
 
 
 class Lease:
-    """Of one claim of one operation; each renewal makes it last `lasts` from then."""
+    """Of one claim of one operation; each renewal makes it last `duration` from then."""
 
     def __init__(self, operation: Operation, lasts: timedelta) -> None:
         self.operation = operation
-        self.lasts = lasts
+        self.duration = lasts
         self._lost = threading.Event()
 
     def heartbeat(self) -> AbstractContextManager[None]:
         """Renew it from a thread of its own while the work goes on."""
-        return repeat_in_background(self.lasts.total_seconds() / 4, self._beat)
+        return repeat_in_background(self.duration.total_seconds() / 4, self._beat)
 
     def check(self) -> None:
         """Raise LeaseLostError unless it holds; safe from any thread."""
@@ -45,7 +45,7 @@ class Lease:
     def _beat(self) -> bool:
         """Renew the lease once; return False if it is lost."""
         try:
-            kept = self.operation.held().update(lease_until=Now() + self.lasts)
+            kept = self.operation.held().update(lease_until=Now() + self.duration)
         except (OperationalError, InterfaceError) as error:
             log.warning("The lease was not renewed: %s", error)
             close_old_connections()

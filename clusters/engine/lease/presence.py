@@ -22,14 +22,14 @@ class Presence:
     """Held for as long as a claim is worked on."""
 
     def __init__(self) -> None:
-        self._wire: BaseDatabaseWrapper | None = None
+        self._connection: BaseDatabaseWrapper | None = None
 
-    def show(self, operation: Operation) -> None:
+    def acquire(self, operation: Operation) -> None:
         """Take the lock of a claim, before the claim is committed."""
         if connection.vendor != "postgresql":
             return
-        self._wire = connection.copy()
-        with self._wire.cursor() as cursor:
+        self._connection = connection.copy()
+        with self._connection.cursor() as cursor:
             key = _key(operation.pk, operation.fence)
             cursor.execute("SELECT pg_advisory_lock(%s, %s)", key)
 
@@ -42,8 +42,8 @@ class Presence:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        if self._wire is not None:
-            self._wire.close()
+        if self._connection is not None:
+            self._connection.close()
 
 
 def has_left(operation_id: uuid.UUID, fence: int) -> bool:

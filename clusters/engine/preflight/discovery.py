@@ -49,7 +49,7 @@ def _line(
 
 
 def _registry(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
-    registry = tools.meeting.registry(spec.bootstrap, spec.ticket)
+    registry = tools.discovery_context.registry(spec.bootstrap, spec.ticket)
     said = registry.probe()
     yield _line(FindingLevel.PASS, "store_answers", _answers(spec, said))
     yield from _clock(spec, said)
@@ -59,7 +59,7 @@ def _registry(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
         text = say("A new token will be created at the start.")
         yield _line(FindingLevel.PASS, "token_fresh", text)
         return
-    yield from _token(spec, registry.look(key))
+    yield from _token(spec, registry.inspect(key))
 
 
 def _answers(spec: ClusterSpec, said: StoreSeen) -> Text:
@@ -156,7 +156,7 @@ def _unknown(spec: ClusterSpec) -> Iterator[Finding]:
 
 
 def _name_server(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
-    host, image = spec.hosts[0], tools.meeting.dns_image
+    host, image = spec.hosts[0], tools.discovery_context.dns_image
     if tools.drivers[host].find_image(image) is not None:
         text = say("{reference} is on {host}.", reference=image, host=host)
         yield _line(FindingLevel.PASS, "dns_image_present", text)
@@ -170,8 +170,8 @@ def _name_server(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
 def _zone(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
     """Ask the very name servers that the members will ask, record by record."""
     zone = zone_of(spec)
-    servers = tools.meeting.name_servers(spec.ticket.name_servers)
-    found = zone_findings(zone, servers.look(zone))
+    servers = tools.discovery_context.name_servers(spec.ticket.name_servers)
+    found = zone_findings(zone, servers.inspect(zone))
     yield from found
     if any(finding.level == FindingLevel.BLOCK for finding in found):
         lines = "\n".join(zone_lines(zone))

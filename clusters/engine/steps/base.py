@@ -14,21 +14,21 @@ from clusters.engine.job import Job
 class Handler:
     """One kind of step.
 
-    `look` reads the world; `judge` says what that means (None: the call is needed);
-    `act` is the one call, by what was just seen; `after` judges what is seen after it.
+    `observe` reads the world; `evaluate` says what that means (None: the call is needed);
+    `apply` is the one call, by what was just seen; `verify` judges what is seen after it.
     """
 
-    def look(self, job: Job) -> Any:
+    def observe(self, job: Job) -> Any:
         return None
 
-    def judge(self, job: Job, seen: Any) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Any) -> Outcome | None:
         return None
 
-    def act(self, job: Job, seen: Any) -> None:
+    def apply(self, job: Job, seen: Any) -> None:
         """Make the one call; nothing for steps that only look."""
 
-    def after(self, job: Job, seen: Any) -> Outcome | None:
-        return self.judge(job, seen)
+    def verify(self, job: Job, seen: Any) -> Outcome | None:
+        return self.evaluate(job, seen)
 
 
 def foreign(kind: Text, seen: ObjectSeen) -> Failed:

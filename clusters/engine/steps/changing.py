@@ -22,22 +22,22 @@ from clusters.engine.steps.base import Handler, judged
 class KeepOptions(Handler):
     """The definition follows the members, which all have the options by now."""
 
-    def judge(self, job: Job, seen: None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: None) -> Outcome | None:
         return Done(message=say("all members use these settings"))
 
 
 class CheckChange(Handler):
     """The cluster has a quorum, and nothing is in the way of new members."""
 
-    def look(self, job: Job) -> tuple[Finding, ...]:
+    def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
 
-    def judge(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
+    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
         return judged(seen, job.accepted)
 
 
 def _findings(job: Job) -> Iterator[Finding]:
-    spec, reports = job.spec, probe_members(job.spec, job.tools)
+    spec, reports = job.spec, probe_members(job.spec, job.backends)
     serving = frozenset(name for name, said in reports.items() if said.serves)
     voters = [member.name for member in spec.voters if member.counts]
     alive = len(serving.intersection(voters))
@@ -95,6 +95,6 @@ def _of_release(
 def _of_hosts(job: Job, joining: list[MemberSpec]) -> Iterator[Finding]:
     for host in dict.fromkeys(member.host for member in joining):
         members = [member for member in joining if member.host == host]
-        yield from newcomer_findings(job.spec, host, job.tools, members)
+        yield from newcomer_findings(job.spec, host, job.backends, members)
     if job.spec.bootstrap == BootstrapMode.DNS_SRV and not job.spec.has_own_dns:
-        yield from meeting_findings(job.spec, job.tools)
+        yield from meeting_findings(job.spec, job.backends)

@@ -23,28 +23,28 @@ _SERIAL = 1
 class DnsHandler(Handler):
     """A step about the container of the name server."""
 
-    def look(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> InstanceSeen | None:
         return job.driver.find_instance(job.step.target)
 
 
 class CreateDns(DnsHandler):
     """Made, with the zone of this cluster."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
             return foreign(CONTAINER, seen)
         return Done(message=say("{name} is created", name=seen.name))
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         services_of(job.driver).create_service(service(job))
 
 
 class StartDns(DnsHandler):
     """Running, with its files in it."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None:
             return Failed(
                 code="dns_lost",
@@ -57,11 +57,11 @@ class StartDns(DnsHandler):
             return Done(message=say("started {when}", when=seen.started_at[:19]))
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
             services_of(job.driver).start_service(seen.id, files(job))
 
-    def after(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
             return Failed(
                 code="dns_exited",
@@ -69,23 +69,23 @@ class StartDns(DnsHandler):
                 advice=say("See its last log lines below."),
                 evidence=job.driver.log_tail(seen.name, 20),
             )
-        return self.judge(job, seen)
+        return self.evaluate(job, seen)
 
 
 class AwaitDns(Handler):
     """Every record is answered as planned, before the first member asks."""
 
-    def look(self, job: Job) -> tuple[Finding, ...] | None:
+    def observe(self, job: Job) -> tuple[Finding, ...] | None:
         address = services_of(job.driver).published_udp(job.step.target, DNS_PORT)
         if not address:
             seen = job.driver.find_instance(job.step.target)
             runs = seen is not None and seen.state == RunState.RUNNING
             return () if runs else None
         zone = zone_of(job.spec)
-        servers = job.tools.meeting.name_servers((address,))
-        return zone_findings(zone, servers.look(zone))
+        servers = job.backends.discovery_context.name_servers((address,))
+        return zone_findings(zone, servers.inspect(zone))
 
-    def judge(self, job: Job, seen: tuple[Finding, ...] | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: tuple[Finding, ...] | None) -> Outcome | None:
         if seen is None:
             why = say("{name} is not running yet", name=job.step.target)
             return NotYet(why=why, retry_in=POLL_SECONDS)
@@ -103,7 +103,7 @@ class AwaitDns(Handler):
 class RemoveDns(DnsHandler):
     """Gone; it keeps no data."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("removed"))
         if not job.owns(seen):
@@ -115,7 +115,7 @@ class RemoveDns(DnsHandler):
             )
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
             job.driver.remove_instance(seen.id)
 
@@ -123,7 +123,7 @@ class RemoveDns(DnsHandler):
 def service(job: Job) -> Service:
     """Everything that makes the name server what it is."""
     spec = job.spec
-    image = job.images.get(DNS_PIN, job.tools.meeting.dns_image)
+    image = job.images.get(DNS_PIN, job.backends.discovery_context.dns_image)
     mark = spec_hash({"image": image, "files": files(job)})
     return Service(
         name=spec.dns_instance,

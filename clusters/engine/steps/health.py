@@ -47,37 +47,39 @@ class Gathering:
 class AwaitHealth(Handler):
     """Every member answers a linearizable read and lists exactly the planned ones."""
 
-    def look(self, job: Job) -> Gathering:
-        reports = probe_members(job.spec, job.tools)
-        job.heard.update(reports)
+    def observe(self, job: Job) -> Gathering:
+        reports = probe_members(job.spec, job.backends)
+        job.reports.update(reports)
         silent = [m for m in job.spec.peers if not reports[m.name].reachable]
         found = [_instance(job, member) for member in silent]
         ended = [seen for seen in found if seen and seen.state == RunState.EXITED]
         return Gathering(reports=reports, ended=tuple(ended))
 
-    def judge(self, job: Job, seen: Gathering) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Gathering) -> Outcome | None:
         for ended in seen.ended:
             if not _gets_restart(job, ended):
                 return exited(job, ended.name, ended)
         return None if seen.ended else formation(job.spec, seen.reports)
 
-    def act(self, job: Job, seen: Gathering) -> None:
+    def apply(self, job: Job, seen: Gathering) -> None:
         for ended in seen.ended:
-            job.made[ended.name] = "restarted"
+            job.scratch[ended.name] = "restarted"
             host = job.spec.member(ended.member).host
-            job.tools.drivers[host].start_instance(ended.id)
+            job.backends.drivers[host].start_instance(ended.id)
 
 
 def _gets_restart(job: Job, ended: InstanceSeen) -> bool:
     """A restored member is started once more if a signal or a reboot stopped it."""
     was_stopped = ended.exit_code not in _ETCD_ERRORS
-    return job.formed and job.owns(ended) and was_stopped and ended.name not in job.made
+    return (
+        job.formed and job.owns(ended) and was_stopped and ended.name not in job.scratch
+    )
 
 
 class AwaitMember(Handler):
     """One member that came back answers a linearizable read again."""
 
-    def look(self, job: Job) -> Gathering:
+    def observe(self, job: Job) -> Gathering:
         report = job.etcd.probe(job.member.name, PROBE_TIMEOUT)
         # While a stranger has its port, it is the member itself that has ended.
         is_there = report.reachable and not report.serves
@@ -86,7 +88,7 @@ class AwaitMember(Handler):
         ended = (seen,) if seen and seen.state in _DOWN else ()
         return Gathering(reports={job.member.name: report}, ended=ended)
 
-    def judge(self, job: Job, seen: Gathering) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Gathering) -> Outcome | None:
         if seen.ended:
             problem = exited(job, job.instance, seen.ended[0])
             # An engine starts it again, which may help unless it is this.
@@ -124,14 +126,14 @@ def probe_patiently(
 
     An election or a busy disk outlasts the short deadline.
     """
-    reports = probe_members(job.spec, job.tools)
+    reports = probe_members(job.spec, job.backends)
     if any(map(is_usable, reports.values())):
         return reports
-    return probe_members(job.spec, job.tools, PATIENT_TIMEOUT)
+    return probe_members(job.spec, job.backends, PATIENT_TIMEOUT)
 
 
 def _instance(job: Job, member: MemberSpec) -> InstanceSeen | None:
-    return job.tools.drivers[member.host].find_instance(job.spec.instance(member))
+    return job.backends.drivers[member.host].find_instance(job.spec.instance(member))
 
 
 def late(job: Job, outcome: NotYet, seconds: int) -> Failed:
@@ -183,7 +185,7 @@ def _not_back(job: Job, seconds: int) -> Failed:
 
 def _with_standing(job: Job, problem: Failed) -> Failed:
     """The same, and whether the cluster works without the member."""
-    reports = probe_members(job.spec, job.tools)
+    reports = probe_members(job.spec, job.backends)
     serving = sum(report.serves for report in reports.values())
     needed = quorum(job.spec.size)
     standing = say("The other members have a quorum.")
@@ -224,10 +226,10 @@ def _last_words(job: Job) -> tuple[Explanation | None, tuple[str, ...]]:
 
 
 def _silent_logs(job: Job) -> Iterator[tuple[str, ...]]:
-    reports = probe_members(job.spec, job.tools)
+    reports = probe_members(job.spec, job.backends)
     for member in job.spec.peers:
         if reports[member.name].serves:
             continue
-        driver = job.tools.drivers[member.host]
+        driver = job.backends.drivers[member.host]
         with suppress(BackendError):  # an engine that is away has no words for it
             yield driver.log_tail(job.spec.instance(member), LINES_TO_READ)

@@ -11,15 +11,15 @@ from clusters.engine.steps.base import Handler, judged
 class CheckHost(Handler):
     """Nothing may be in the way before the first change."""
 
-    def look(self, job: Job) -> tuple[Finding, ...]:
-        return tuple(findings(job.spec, job.step.host, job.tools))
+    def observe(self, job: Job) -> tuple[Finding, ...]:
+        return tuple(findings(job.spec, job.step.host, job.backends))
 
-    def judge(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
+    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
         return judged(seen, job.accepted)
 
 
 class ForgetCluster(Handler):
     """The definition and its ports; the journal removes them with the record."""
 
-    def judge(self, job: Job, seen: object) -> Outcome | None:
+    def evaluate(self, job: Job, seen: object) -> Outcome | None:
         return Done(message=say("the configuration was deleted and its ports released"))

@@ -14,18 +14,18 @@ def reference(job: Job) -> str:
     if not job.spec.capabilities.images:
         return job.spec.version
     if job.step.target == DNS_IMAGE:
-        return job.tools.meeting.dns_image
-    repository = job.tools.repositories[job.step.host]
+        return job.backends.discovery_context.dns_image
+    repository = job.backends.repositories[job.step.host]
     return full_reference(job.spec.image, repository, job.spec.version)
 
 
 class PullImage(Handler):
     """Fetch the image, and pin what was fetched."""
 
-    def look(self, job: Job) -> ImageSeen | None:
+    def observe(self, job: Job) -> ImageSeen | None:
         return job.driver.find_image(reference(job))
 
-    def judge(self, job: Job, seen: ImageSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ImageSeen | None) -> Outcome | None:
         if seen is None:
             return None
         return Done(
@@ -35,10 +35,10 @@ class PullImage(Handler):
             result={"pinned": seen.pinned},
         )
 
-    def act(self, job: Job, seen: ImageSeen | None) -> None:
+    def apply(self, job: Job, seen: ImageSeen | None) -> None:
         job.driver.pull_image(reference(job), job.progress, job.stop)
 
-    def after(self, job: Job, seen: ImageSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: ImageSeen | None) -> Outcome | None:
         if seen is None and job.stop():
             return NotYet(why=say("the pull was cancelled"), retry_in=1.0)
-        return self.judge(job, seen)
+        return self.evaluate(job, seen)

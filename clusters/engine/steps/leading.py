@@ -11,10 +11,10 @@ from clusters.engine.steps.membership import Listed, ask_voter
 class MoveLeader(Handler):
     """A member leads that somebody has chosen."""
 
-    def look(self, job: Job) -> Listed:
+    def observe(self, job: Job) -> Listed:
         return ask_voter(job)
 
-    def judge(self, job: Job, seen: Listed) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
         name, chosen = job.member.name, seen.by_name.get(job.member.name, 0)
         if chosen and seen.leader == chosen:
             return Done(message=say("{name} is the leader", name=name))
@@ -26,20 +26,20 @@ class MoveLeader(Handler):
             advice=say("Start it first, or choose another member."),
         )
 
-    def act(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: Listed) -> None:
         seen.calls.move_leader(seen.by_name[job.member.name])
 
 
 class HandOver(Handler):
     """A member that goes does not lead: writes pause less than for an election."""
 
-    def look(self, job: Job) -> Listed | None:
+    def observe(self, job: Job) -> Listed | None:
         try:
             return ask_voter(job)
         except Unavailable:  # without a quorum nobody leads
             return None
 
-    def judge(self, job: Job, seen: Listed | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Listed | None) -> Outcome | None:
         name = job.member.name
         if seen is None or seen.leader != seen.by_name.get(name, 0):
             return Done(message=say("{name} is not the leader", name=name))
@@ -47,7 +47,7 @@ class HandOver(Handler):
             return Done(message=say("no other member can become the leader"))
         return None
 
-    def act(self, job: Job, seen: Listed | None) -> None:
+    def apply(self, job: Job, seen: Listed | None) -> None:
         successor = _successor(job, seen) if seen else None
         if seen and successor is not None:
             seen.calls.move_leader(successor)

@@ -13,7 +13,7 @@ NO_QUORUM, UNANSWERED = "login_without_quorum", "login_unanswered"
 
 def shut_out(spec: ClusterSpec, said: MemberReport) -> BackendError | None:
     """Why a member does not let the panel in; None when it does, or wants no login."""
-    if not said.wants_login or said.is_let_in:
+    if not said.wants_login or said.is_authenticated:
         return None
     try:
         login = Cluster.objects.get(name=spec.name).login

@@ -23,21 +23,21 @@ POLL_SECONDS = 0.05
 class CheckDiscovery(Handler):
     """Nothing may be wrong with the place where members meet."""
 
-    def look(self, job: Job) -> tuple[Finding, ...]:
-        return tuple(meeting_findings(job.spec, job.tools))
+    def observe(self, job: Job) -> tuple[Finding, ...]:
+        return tuple(meeting_findings(job.spec, job.backends))
 
-    def judge(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
+    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
         return judged(seen, job.accepted)
 
 
 class PrepareTicket(Handler):
     """A token that nobody has used, with the size of the cluster."""
 
-    def look(self, job: Job) -> TokenSeen | None:
+    def observe(self, job: Job) -> TokenSeen | None:
         key = key_of(job.spec.bootstrap, _ticket(job))
-        return _registry(job).look(key) if key else None
+        return _registry(job).inspect(key) if key else None
 
-    def judge(self, job: Job, seen: TokenSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: TokenSeen | None) -> Outcome | None:
         if seen is None or (seen.size is None and seen.is_fresh):
             return None
         problem = token_problem(job, seen)
@@ -51,23 +51,23 @@ class PrepareTicket(Handler):
         )
         return Done(message=message, result={"url": _ticket(job).url})
 
-    def act(self, job: Job, seen: TokenSeen | None) -> None:
+    def apply(self, job: Job, seen: TokenSeen | None) -> None:
         spec, ticket = job.spec, _ticket(job)
         if spec.bootstrap != BootstrapMode.DISCOVERY_PUBLIC:
             key = key_of(spec.bootstrap, ticket)
-            job.tools.meeting.store(ticket).write_size(key, spec.size)
+            job.backends.discovery_context.store(ticket).write_size(key, spec.size)
         elif not ticket.url:
-            issuer = job.tools.meeting.issuer(ticket.service)
-            job.made["url"] = issuer.new(spec.size)
+            issuer = job.backends.discovery_context.issuer(ticket.service)
+            job.scratch["url"] = issuer.create_token(spec.size)
 
-    def after(self, job: Job, seen: TokenSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: TokenSeen | None) -> Outcome | None:
         if seen is None:
             return Failed(
                 code="token_gone",
                 why=say("{place} does not know the token.", place=job.step.target),
                 advice=say("Retry the operation, which uses a new token."),
             )
-        return self.judge(job, seen)
+        return self.evaluate(job, seen)
 
 
 class AwaitRegistration(Handler):
@@ -77,22 +77,24 @@ class AwaitRegistration(Handler):
     cluster has formed is then the members' word alone.
     """
 
-    def look(self, job: Job) -> TokenSeen | Unavailable | None:
+    def observe(self, job: Job) -> TokenSeen | Unavailable | None:
         try:
-            seen = _registry(job).look(key_of(job.spec.bootstrap, job.spec.ticket))
+            seen = _registry(job).inspect(key_of(job.spec.bootstrap, job.spec.ticket))
         except Unavailable as error:
             return error
         names = "" if seen is None else ",".join(r.name for r in seen.registrations)
-        if seen is not None and job.made.get("registered") != names:
+        if seen is not None and job.scratch.get("registered") != names:
             tickets.note_registrations(job.spec, seen)
-            job.made["registered"] = names
+            job.scratch["registered"] = names
         return seen
 
-    def judge(self, job: Job, seen: TokenSeen | Unavailable | None) -> Outcome | None:
+    def evaluate(
+        self, job: Job, seen: TokenSeen | Unavailable | None
+    ) -> Outcome | None:
         spec = job.spec
-        came = list(filter(None, job.made.get("registered", "").split(",")))
+        came = list(filter(None, job.scratch.get("registered", "").split(",")))
         awaited = [m.name for m in spec.voters if m.name not in came]
-        if not awaited or isinstance(formation(spec, job.heard), Done):
+        if not awaited or isinstance(formation(spec, job.reports), Done):
             names = ", ".join(came) or "-"
             return Done(message=say("registered: {names}", names=names))
         count = spec.size - len(awaited)
@@ -115,10 +117,10 @@ class AwaitRegistration(Handler):
 class AttachStore(Handler):
     """The store's container is on the members' network as long as they need it."""
 
-    def look(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> InstanceSeen | None:
         return job.driver.find_instance(job.step.target)
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None or not owned(job, seen):
             return Failed(
                 code="store_gone",
@@ -131,7 +133,7 @@ class AttachStore(Handler):
             )
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None:
             names = (job.step.target,)
             job.networks.connect_instance(_network(job), seen.id, names)
@@ -140,10 +142,10 @@ class AttachStore(Handler):
 class DetachStore(Handler):
     """The store's container leaves the members' network again."""
 
-    def look(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> InstanceSeen | None:
         return job.driver.find_instance(job.step.target)
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         there = seen is not None and owned(job, seen)
         if seen is None or not there or _network(job) not in seen.networks:
             return Done(
@@ -151,7 +153,7 @@ class DetachStore(Handler):
             )
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None:
             job.networks.disconnect_instance(_network(job), seen.id)
 
@@ -177,17 +179,17 @@ NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
 def owned(job: Job, seen: InstanceSeen) -> bool:
-    return seen.belongs_to(job.tools.installation, job.step.target)
+    return seen.belongs_to(job.backends.installation, job.step.target)
 
 
 def _ticket(job: Job) -> Ticket:
     """The ticket, with the URL that the service gave a moment ago."""
-    given = job.made.get("url", "")
+    given = job.scratch.get("url", "")
     return replace(job.spec.ticket, url=given) if given else job.spec.ticket
 
 
 def _registry(job: Job) -> Registry:
-    return job.tools.meeting.registry(job.spec.bootstrap, job.spec.ticket)
+    return job.backends.discovery_context.registry(job.spec.bootstrap, job.spec.ticket)
 
 
 def _network(job: Job) -> str:

@@ -28,14 +28,14 @@ _BY_ITSELF = range(126)
 class MemberHandler(Handler):
     """A step about the instance of one member."""
 
-    def look(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> InstanceSeen | None:
         return job.driver.find_instance(job.instance)
 
 
 class CreateMember(MemberHandler):
     """Create the instance without starting it: members start together."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
@@ -53,7 +53,7 @@ class CreateMember(MemberHandler):
             advice=say("Delete the cluster, or find out what changed the member."),
         )
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is None:
             job.driver.create_instance(launch(job))
         elif job.owns(seen):
@@ -63,33 +63,33 @@ class CreateMember(MemberHandler):
 class StartMember(MemberHandler):
     """Start the instance; an immediate exit is explained by its last log lines."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         return missing(job, seen) or _running(seen) or _emptied(job, seen)
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
-            if files := job.tools.meeting.access.files:
+            if files := job.backends.discovery_context.access.files:
                 job.driver.put_files(seen.id, files)
             job.driver.start_instance(seen.id)
             _await_lead(job)
 
-    def after(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
             return exited(job, job.instance, seen)
-        return self.judge(job, seen)
+        return self.evaluate(job, seen)
 
 
 class SetRestartPolicy(MemberHandler):
     """The host may restart the member from now on."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if (gone := missing(job, seen)) is not None:
             return gone
         if seen is not None and seen.restart_policy == RESTARTS_BY_ITSELF:
             return Done(message=say("restarts automatically"))
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
             restarts_of(job.driver).set_restart_policy(seen.id)
 
@@ -97,14 +97,14 @@ class SetRestartPolicy(MemberHandler):
 class UnsetRestartPolicy(MemberHandler):
     """The host leaves the member stopped once it has ended: it is to go."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None or not job.owns(seen):
             return Done(message=say("there is nothing to restart"))
         if seen.restart_policy in {"", "no"}:
             return Done(message=say("does not restart automatically"))
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
             restarts_of(job.driver).set_restart_policy(seen.id, restarts=False)
 
@@ -115,13 +115,13 @@ class ForgetMember(Handler):
     A host that is away may have some, and is asked when that is to be removed.
     """
 
-    def look(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObjectSeen | None:
         try:
             return job.driver.find_volume(job.volume)
         except BackendError:
             return ObjectSeen(id=job.volume, name=job.volume, labels=job.labels)
 
-    def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         kept = job.volume if seen is not None and job.owns(seen) else ""
         text = say("{name} is no longer a member", name=job.member.name)
         return Done(message=text, result={"volume": kept})
@@ -130,7 +130,7 @@ class ForgetMember(Handler):
 class RemoveMember(MemberHandler):
     """Stop and remove the instance; its data is a separate step."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("removed"))
         if not job.owns(seen):
@@ -142,7 +142,7 @@ class RemoveMember(MemberHandler):
             )
         return None
 
-    def act(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
         if seen is not None and job.owns(seen):
             job.driver.remove_instance(seen.id)
 
@@ -156,7 +156,7 @@ def launch(job: Job, moved: tuple[str, str] = ("", "")) -> Launch:
         member,
         job.driver.data_dir(job.volume),
         start_flags(spec, member, formed=job.formed or bool(spec.snapshot))
-        or job.tools.discovery.flags(spec, member),
+        or job.backends.discovery.flags(spec, member),
     )
     settings: dict[str, Any] = {
         "name": job.instance,
@@ -187,7 +187,7 @@ def launch(job: Job, moved: tuple[str, str] = ("", "")) -> Launch:
 
 def exited(job: Job, name: str, seen: InstanceSeen) -> Failed:
     """A member that ended by itself: its last lines and what they mean."""
-    lines = job.tools.drivers[_host_of(job, seen)].log_tail(name, LINES_TO_READ)
+    lines = job.backends.drivers[_host_of(job, seen)].log_tail(name, LINES_TO_READ)
     found = explain(lines)
     why = _ended(seen.member or name, seen)
     if found is None:

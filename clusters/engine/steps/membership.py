@@ -37,7 +37,7 @@ class Listed:
     alarmed: frozenset[int] = frozenset()
 
     @property
-    def left_alarms(self) -> frozenset[int]:
+    def orphaned_alarms(self) -> frozenset[int]:
         """Of members that have gone: nothing but a person would ever end them."""
         return self.alarmed - {member.id for member in self.members} - {0}
 
@@ -45,15 +45,15 @@ class Listed:
 class LeaveCluster(Handler):
     """etcd has forgotten the old member, whatever became of it."""
 
-    def look(self, job: Job) -> Listed:
+    def observe(self, job: Job) -> Listed:
         listed = ask_voter(job)
-        if isinstance(self.judge(job, listed), Failed):
+        if isinstance(self.evaluate(job, listed), Failed):
             listed = ask_voter(job, PATIENT_TIMEOUT)
         return replace(listed, alarmed=listed.calls.alarmed())
 
-    def judge(self, job: Job, seen: Listed) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
         old = _old_entry(job, seen)
-        if old is None and seen.left_alarms:
+        if old is None and seen.orphaned_alarms:
             return None
         if old is None:
             return Done(message=say("{name} has left", name=job.member.name))
@@ -73,36 +73,36 @@ class LeaveCluster(Handler):
             advice=say("Start the other members first, then try again."),
         )
 
-    def act(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: Listed) -> None:
         old = _old_entry(job, seen)
         if old is not None:
             seen.calls.remove(old.id)
-        for gone in seen.left_alarms:
+        for gone in seen.orphaned_alarms:
             seen.calls.disarm(gone)
 
 
 class RemoveStranger(Handler):
     """A member that somebody has added by hand is gone from the list."""
 
-    def look(self, job: Job) -> Listed:
+    def observe(self, job: Job) -> Listed:
         return ask_voter(job)
 
-    def judge(self, job: Job, seen: Listed) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
         if int(job.step.target, 16) in {member.id for member in seen.members}:
             return None
         return Done(message=say("{name} has left", name=job.step.target))
 
-    def act(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: Listed) -> None:
         seen.calls.remove(int(job.step.target, 16))
 
 
 class JoinCluster(Handler):
     """The new member is listed as a learner, so that it may start."""
 
-    def look(self, job: Job) -> Listed:
+    def observe(self, job: Job) -> Listed:
         return ask_voter(job)
 
-    def judge(self, job: Job, seen: Listed) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
         new = _entry(job.spec, job.member, seen.members)
         if new is None:
             return None
@@ -113,7 +113,7 @@ class JoinCluster(Handler):
         text = say("{name} has the ID {id}", name=job.member.name, id=told["etcd_id"])
         return Done(message=text, result=told)
 
-    def act(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: Listed) -> None:
         seen.calls.add_learner(job.spec.peer_url(job.member))
 
 
@@ -129,14 +129,14 @@ class Learner:
 class PromoteMember(Handler):
     """The learner has caught up, and votes from now on."""
 
-    def look(self, job: Job) -> Learner:
+    def observe(self, job: Job) -> Learner:
         return Learner(
             listed=ask_voter(job),
             instance=job.driver.find_instance(job.instance),
             answers=job.etcd.await_peer_answer(job.member.name, PEER_SECONDS),
         )
 
-    def judge(self, job: Job, seen: Learner) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Learner) -> Outcome | None:
         new, name = _entry(job.spec, job.member, seen.listed.members), job.member.name
         if new is None:
             return Failed(
@@ -153,13 +153,13 @@ class PromoteMember(Handler):
             return NotYet(why=why, retry_in=POLL_SECONDS)
         return None
 
-    def act(self, job: Job, seen: Learner) -> None:
+    def apply(self, job: Job, seen: Learner) -> None:
         new = _entry(job.spec, job.member, seen.listed.members)
         if new is not None:
             seen.listed.calls.promote(new.id)
 
-    def after(self, job: Job, seen: Learner) -> Outcome | None:
-        outcome = self.judge(job, seen)
+    def verify(self, job: Job, seen: Learner) -> Outcome | None:
+        outcome = self.evaluate(job, seen)
         if outcome is None:
             why = say("{name} is copying the data", name=job.member.name)
             return NotYet(why=why, retry_in=POLL_SECONDS)
@@ -175,7 +175,7 @@ def _ended(job: Job, seen: InstanceSeen | None) -> Failed | None:
 def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
     """The member list by a voter that has just served a read: the leader, if it is
     there."""
-    reports = probe_members(job.spec, job.tools, seconds)
+    reports = probe_members(job.spec, job.backends, seconds)
     serving = {name: said for name, said in reports.items() if said.serves}
     if not serving:
         raise Unavailable(

@@ -10,27 +10,27 @@ from clusters.engine.steps.base import NETWORK, Handler, foreign
 class CreateNetwork(Handler):
     """The cluster's own network."""
 
-    def look(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObjectSeen | None:
         return job.networks.find_network(job.step.target)
 
-    def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
             return foreign(NETWORK, seen)
         return Done(message=say("network {name}", name=seen.name))
 
-    def act(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
         job.networks.create_network(job.step.target, job.labels, job.spec.ticket.subnet)
 
 
 class RemoveNetwork(Handler):
     """The same, gone."""
 
-    def look(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObjectSeen | None:
         return job.networks.find_network(job.step.target)
 
-    def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("the network is removed"))
         if not job.owns(seen):
@@ -42,7 +42,7 @@ class RemoveNetwork(Handler):
             )
         return None
 
-    def act(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
         if seen is not None and job.owns(seen):
             job.networks.remove_network(seen.id)
 
@@ -50,30 +50,30 @@ class RemoveNetwork(Handler):
 class JoinNetwork(Handler):
     """Let the panel's own container reach the members by name."""
 
-    def look(self, job: Job) -> bool | None:
+    def observe(self, job: Job) -> bool | None:
         return job.networks.is_inside(job.step.target)
 
-    def judge(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
+    def evaluate(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
         if seen is False:
             return None
         return Done(message=say("the panel is connected to the network"))
 
-    def act(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
+    def apply(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
         job.networks.join_network(job.step.target)
 
 
 class LeaveNetwork(Handler):
     """Take the panel's own container off the network again."""
 
-    def look(self, job: Job) -> bool | None:
+    def observe(self, job: Job) -> bool | None:
         if job.networks.find_network(job.step.target) is None:
             return False
         return job.networks.is_inside(job.step.target)
 
-    def judge(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
+    def evaluate(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
         if seen:
             return None
         return Done(message=say("the panel is not connected to the network"))
 
-    def act(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
+    def apply(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
         job.networks.leave_network(job.step.target)

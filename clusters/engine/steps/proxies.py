@@ -17,7 +17,7 @@ class StartProxy(StartMember):
 class AwaitProxy(StartMember):
     """It answers as a proxy, not as a member."""
 
-    def judge(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
             return exited(job, job.instance, seen)
         match job.etcd.probe_proxy(job.member.name, PROBE_SECONDS):

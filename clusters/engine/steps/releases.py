@@ -18,14 +18,14 @@ POLL_SECONDS = 0.5
 class ReleaseHandler(Handler):
     """A step that asks all members for their releases."""
 
-    def look(self, job: Job) -> Mapping[str, Releases]:
-        return told_releases(job.spec, job.tools)
+    def observe(self, job: Job) -> Mapping[str, Releases]:
+        return told_releases(job.spec, job.backends)
 
 
 class PrepareDowngrade(ReleaseHandler):
     """All members write what the older release can read; before that none may start."""
 
-    def judge(self, job: Job, seen: Mapping[str, Releases]) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Mapping[str, Releases]) -> Outcome | None:
         goal = _line(job.spec.version)
         waiting = [
             name
@@ -35,7 +35,7 @@ class PrepareDowngrade(ReleaseHandler):
         if not waiting:
             text = say("all members are compatible with etcd {line}", line=goal)
             return Done(message=text)
-        if "asked" not in job.made:
+        if "asked" not in job.scratch:
             return None
         return _later(
             say(
@@ -43,9 +43,9 @@ class PrepareDowngrade(ReleaseHandler):
             )
         )
 
-    def act(self, job: Job, seen: Mapping[str, Releases]) -> None:
-        any_member(job.spec, job.tools).downgrade(_line(job.spec.version))
-        job.made["asked"] = "yes"
+    def apply(self, job: Job, seen: Mapping[str, Releases]) -> None:
+        any_member(job.spec, job.backends).downgrade(_line(job.spec.version))
+        job.scratch["asked"] = "yes"
 
 
 class KeepVersion(ReleaseHandler):
@@ -54,26 +54,26 @@ class KeepVersion(ReleaseHandler):
     A downgrade that etcd has not ended by then would hold them back at an upgrade.
     """
 
-    def judge(self, job: Job, seen: Mapping[str, Releases]) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Mapping[str, Releases]) -> Outcome | None:
         goal = _line(job.spec.version)
         works = all(_line(said.cluster) == goal for said in seen.values())
-        if "cancelled" not in job.made and _may_hold_back(job.spec, works=works):
+        if "cancelled" not in job.scratch and _may_hold_back(job.spec, works=works):
             return None
         if works:
             return Done(message=say("the cluster version is {line}", line=goal))
         return _later(say("the cluster version is not {line} yet", line=goal))
 
-    def act(self, job: Job, seen: Mapping[str, Releases]) -> None:
-        any_member(job.spec, job.tools).cancel_downgrade()
-        job.made["cancelled"] = "yes"
+    def apply(self, job: Job, seen: Mapping[str, Releases]) -> None:
+        any_member(job.spec, job.backends).cancel_downgrade()
+        job.scratch["cancelled"] = "yes"
 
 
 def _may_hold_back(spec: ClusterSpec, *, works: bool) -> bool:
     """Whether a downgrade may still be under way."""
     now, before = Version.parse(spec.version), Version.parse(spec.former_version)
-    if now is None or (before is not None and before.line > now.line):
+    if now is None or (before is not None and before.major_minor > now.major_minor):
         return True
-    return not works and now.line > LOWEST_GOAL
+    return not works and now.major_minor > LOWEST_GOAL
 
 
 def told_releases(spec: ClusterSpec, tools: Tools) -> dict[str, Releases]:

@@ -15,21 +15,21 @@ from clusters.engine.steps.base import Handler, judged
 class CheckMember(Handler):
     """Neither the cluster nor the host is in the way of a replacement."""
 
-    def look(self, job: Job) -> tuple[Finding, ...]:
+    def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
 
-    def judge(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
+    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
         return judged(seen, job.accepted)
 
 
 def _findings(job: Job) -> Iterator[Finding]:
     """Whoever serves has its data, whatever was seen before; one that an earlier
     attempt has made is gone on with."""
-    reports = probe_members(job.spec, job.tools)
+    reports = probe_members(job.spec, job.backends)
     serving = [name for name, said in reports.items() if said.serves]
     goes_on = job.member.role == Role.LEARNER and not job.member.waits_to_join
     is_lost = goes_on or job.member.name not in serving
     for found in replace_problems(job.spec, job.member, serving, is_lost=is_lost):
         level = FindingLevel.WARN if found.can_accept else FindingLevel.BLOCK
         yield Finding(code=found.code, level=level, text=found.text)
-    yield from place_findings(job.spec, job.member.host, job.tools, (job.member,))
+    yield from place_findings(job.spec, job.member.host, job.backends, (job.member,))

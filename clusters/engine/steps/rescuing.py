@@ -43,16 +43,16 @@ class SaveRunningData(TakeSnapshot):
     not answer again after a restart.
     """
 
-    def look(self, job: Job) -> Sight:
-        return super().look(with_old_members(job))
+    def observe(self, job: Job) -> Sight:
+        return super().observe(with_old_members(job))
 
-    def judge(self, job: Job, seen: Sight) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Sight) -> Outcome | None:
         if seen.taken is not None:
             return _saved(seen.taken)
         if job.spec.snapshot != OWN and _majority_has_volumes(job):
             return Done(message=say("not needed: most members have their volumes"))
         try:
-            outcome = super().judge(job, seen)
+            outcome = super().evaluate(job, seen)
         except BackendError as error:  # a login needs a quorum
             _skip(job, error.text)
         else:
@@ -63,9 +63,9 @@ class SaveRunningData(TakeSnapshot):
         why = _skipped(job)
         return Done(message=say("skipped: {why}", why=why)) if why else None
 
-    def act(self, job: Job, seen: Sight) -> None:
+    def apply(self, job: Job, seen: Sight) -> None:
         try:
-            super().act(with_old_members(job), seen)
+            super().apply(with_old_members(job), seen)
         except Unavailable as error:
             if job.stop() or job.waited < RETRY_SECONDS:
                 raise
@@ -79,10 +79,12 @@ class SaveRunningData(TakeSnapshot):
 class _SaveVolumes(Handler):
     """A step that takes a snapshot from volumes."""
 
-    def look(self, job: Job) -> Manifest | None:
-        return job.tools.shelf.taken_by(_tagged(job).operation, job.spec.name)
+    def observe(self, job: Job) -> Manifest | None:
+        return job.backends.catalog.find_by_operation(
+            _tagged(job).operation, job.spec.name
+        )
 
-    def judge(self, job: Job, seen: Manifest | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
         if seen is not None:
             return _saved(seen)
         if why := _skipped(job):
@@ -102,18 +104,18 @@ class RescueData(_SaveVolumes):
     be taken, because it leaves the old volumes untouched.
     """
 
-    def judge(self, job: Job, seen: Manifest | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
         other = _fallback(job)
-        has_tried = seen is not None or _SKIPPED in job.made
+        has_tried = seen is not None or _SKIPPED in job.scratch
         if other and has_tried and (seen is None or other.revision > seen.revision):
             seen = other
         if seen is not None and job.spec.snapshot == OWN:
             seen = _snapshot_ahead_of(job, seen) or seen
         if seen is not None and _lowers_revision(job, seen):
             return _revision_too_low(seen)
-        return super().judge(job, seen)
+        return super().evaluate(job, seen)
 
-    def act(self, job: Job, seen: Manifest | None) -> None:
+    def apply(self, job: Job, seen: Manifest | None) -> None:
         old = with_old_members(job)
         members = [member for member in old.spec.voters if _stop(job, member)]
         if len(members) < len(old.spec.voters):
@@ -137,7 +139,7 @@ class RescueData(_SaveVolumes):
 class SaveEarlierData(_SaveVolumes):
     """Take a snapshot of the volumes that the previous restore kept without one."""
 
-    def act(self, job: Job, seen: Manifest | None) -> None:
+    def apply(self, job: Job, seen: Manifest | None) -> None:
         stored = Cluster.objects.get(name=job.spec.name).earlier
         if not stored:
             text = say("{name} was not restored.", name=job.spec.name)
@@ -165,7 +167,7 @@ def _fallback(job: Job) -> Manifest | None:
             deleted_at=None,
         )
         found += [
-            job.tools.shelf.folder.manifest(row.key)
+            job.backends.catalog.folder.manifest(row.key)
             for row in rows
             if row.manifest["cluster_id"] == cluster.etcd_id
         ]
@@ -182,13 +184,13 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
         cluster_uuid=saved.cluster_uuid,
         deleted_at=None,
         revision__gt=saved.revision,
-        revision__lte=Reached.of(observed.facts if observed else {}).revision,
+        revision__lte=Reached.from_facts(observed.facts if observed else {}).revision,
     )
     for row in rows.order_by("-taken_at", "-revision"):
-        taken = job.tools.shelf.folder.manifest(row.key)
+        taken = job.backends.catalog.folder.manifest(row.key)
         if taken is None or taken.cluster_id != saved.cluster_id:
             continue
-        if taken.is_sound and (taken.is_proven or not taken.proof):
+        if taken.is_consistent and (taken.is_verified or not taken.proof):
             return taken
     return None
 
@@ -200,7 +202,7 @@ def _tagged(job: Job) -> Job:
 
 def _is_reachable(job: Job, member: MemberSpec) -> bool:
     """Hosts that the new members need are waited for; all others may be gone."""
-    driver = job.tools.drivers.get(member.host)
+    driver = job.backends.drivers.get(member.host)
     if driver is None:
         return False
     return member.host in job.spec.hosts or driver.facts().usable
@@ -215,9 +217,9 @@ def _majority_has_volumes(job: Job) -> bool:
 
 def _has_data(job: Job, member: MemberSpec) -> bool:
     """Docker shows the content of a volume only through a container."""
-    driver = job.tools.drivers[member.host]
+    driver = job.backends.drivers[member.host]
     volume = driver.find_volume(job.spec.volume(member))
-    if volume is None or volume.refusal:
+    if volume is None or volume.read_error:
         return False
     if volume.holds_data is not None:
         return volume.holds_data
@@ -252,7 +254,7 @@ def _stop(job: Job, member: MemberSpec) -> bool:
     """Stop a member that returned after planning; False if its host is unreachable."""
     if not _is_reachable(job, member):
         return False
-    driver = job.tools.drivers[member.host]
+    driver = job.backends.drivers[member.host]
     seen = driver.find_instance(job.spec.instance(member))
     if seen is not None and job.owns(seen) and seen.state != RunState.EXITED:
         driver.stop_instance(seen.id)
@@ -260,11 +262,11 @@ def _stop(job: Job, member: MemberSpec) -> bool:
 
 
 def _skip(job: Job, why: Text) -> None:
-    job.made[_SKIPPED] = json.dumps(why.as_json())
+    job.scratch[_SKIPPED] = json.dumps(why.as_json())
 
 
 def _skipped(job: Job) -> Text:
-    return Text.from_json(json.loads(job.made.get(_SKIPPED, "null")))
+    return Text.from_json(json.loads(job.scratch.get(_SKIPPED, "null")))
 
 
 def _saved(taken: Manifest) -> Done:

@@ -24,7 +24,7 @@ from clusters.models.step import StepState
 
 HIGHEST = "highest_revision"
 # Placeholders in `ClusterSpec.snapshot`, and the step that takes the snapshot.
-TAKEN_BY = {OWN: StepKind.RESCUE_DATA, EARLIER: StepKind.SAVE_EARLIER_DATA}
+TAKEN_BY = {OWN: StepKind.TAKE_OFFLINE_SNAPSHOT, EARLIER: StepKind.SAVE_PREVIOUS_DATA}
 
 
 def result_of(job: Job, kind: StepKind) -> Mapping[str, Any]:
@@ -41,7 +41,7 @@ def _result(operation: str, kind: StepKind) -> Mapping[str, Any]:
 
 def saved_by(job: Job, kind: StepKind) -> Manifest | None:
     key = result_of(job, kind).get("key")
-    return job.tools.shelf.folder.manifest(key) if key else None
+    return job.backends.catalog.folder.manifest(key) if key else None
 
 
 def snapshot_of(job: Job) -> Manifest | None:
@@ -49,7 +49,7 @@ def snapshot_of(job: Job) -> Manifest | None:
     key = job.spec.snapshot
     if key in TAKEN_BY:
         return saved_by(job, TAKEN_BY[key])
-    return job.tools.shelf.folder.manifest(key) if key else None
+    return job.backends.catalog.folder.manifest(key) if key else None
 
 
 def with_old_members(job: Job) -> Job:
@@ -80,12 +80,12 @@ def highest_revision(old: Job, source: Manifest | None) -> int:
         cluster_name__in=names, manifest__uploaded=False
     )
     restores = StepRecord.objects.filter(operation__cluster_name__in=names)
-    commits = restores.filter(kind=StepKind.KEEP_DATA)
+    commits = restores.filter(kind=StepKind.COMMIT_DATA)
     creates = restores.filter(
         kind=StepKind.PREPARE_RESTORE, operation__kind=Kind.CREATE
     )
     return max(
-        Reached.of(observed.facts if observed else {}).revision,
+        Reached.from_facts(observed.facts if observed else {}).revision,
         snapshots.aggregate(highest=Max("revision"))["highest"] or 0,
         *(report.revision for report in _reports(old).values()),
         *(int(step.result.get(HIGHEST, 0)) for step in commits),
@@ -117,10 +117,10 @@ def commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
     highest = max(before, restored.revision if restored else 0)
     return {
         "snapshot": key,
-        "replaced": _result(operation, StepKind.RESCUE_DATA).get("key", ""),
+        "replaced": _result(operation, StepKind.TAKE_OFFLINE_SNAPSHOT).get("key", ""),
         HIGHEST: highest + MARGIN if planned.raises_revision else highest,
     }
 
 
 def _reports(job: Job) -> Mapping[str, MemberReport]:
-    return without_strangers(job.spec, probe_members(job.spec, job.tools))
+    return without_strangers(job.spec, probe_members(job.spec, job.backends))

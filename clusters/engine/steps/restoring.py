@@ -39,45 +39,45 @@ class PrepareRestore(Handler):
     """Before any member stops: the snapshot is here, every host has a suitable etcdutl,
     and the highest served revision is recorded, so that all members get one bump."""
 
-    def look(self, job: Job) -> bool:
+    def observe(self, job: Job) -> bool:
         return job.spec.snapshot in TAKEN_BY or snapshot_of(job) is not None
 
-    def judge(self, job: Job, seen: object) -> Outcome | None:
+    def evaluate(self, job: Job, seen: object) -> Outcome | None:
         if not seen:
             return _away(job)
-        if CANNOT_RAISE in job.made:
+        if CANNOT_RAISE in job.scratch:
             text = say(
                 "This etcdutl cannot raise the revision. Restart all clients of the "
                 "deleted cluster."
             )
             return Done(message=text, result={CANNOT_RAISE: True})
-        if _PREPARED not in job.made:
+        if _PREPARED not in job.scratch:
             return None
-        highest = int(job.made[_PREPARED])
+        highest = int(job.scratch[_PREPARED])
         text = say("highest revision so far: {revision}", revision=highest)
         return Done(message=text, result={HIGHEST: highest})
 
-    def act(self, job: Job, seen: object) -> None:
+    def apply(self, job: Job, seen: object) -> None:
         try:
             for host in job.spec.hosts:
                 ensure_etcdutl(job, host)
         except BackendError as error:
             if job.formed or error.code != CANNOT_RAISE:
                 raise
-            job.made[CANNOT_RAISE] = error.code  # a new cluster replaces nothing
+            job.scratch[CANNOT_RAISE] = error.code  # a new cluster replaces nothing
             return
         old = with_old_members(job)
         if Operation.objects.filter(pk=job.operation, kind=Kind.RECOVER).exists():
             refuse_with_quorum(old)
-        job.made[_PREPARED] = str(highest_revision(old, snapshot_of(job)))
+        job.scratch[_PREPARED] = str(highest_revision(old, snapshot_of(job)))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Volume:
     """Where the data of a member is to be, and what it is to be made from."""
 
-    seen: ObjectSeen | None
-    is_whole: bool
+    volume: ObjectSeen | None
+    is_complete: bool
     snapshot: Manifest | None
 
 
@@ -87,27 +87,27 @@ class RestoreData(Handler):
     What is not known to be whole is made anew: etcd also starts with half of it.
     """
 
-    def look(self, job: Job) -> Volume:
+    def observe(self, job: Job) -> Volume:
         seen = job.driver.find_volume(job.volume)
         return Volume(
-            seen=seen,
-            is_whole=seen is not None
+            volume=seen,
+            is_complete=seen is not None
             and not _is_leftover(job, seen)
-            and (bool(seen.holds_data) or _MADE in job.made),
+            and (bool(seen.holds_data) or _MADE in job.scratch),
             snapshot=snapshot_of(job),
         )
 
-    def judge(self, job: Job, seen: Volume) -> Outcome | None:
-        if seen.seen is not None and not job.owns(seen.seen):
-            return foreign(VOLUME, seen.seen)
-        if seen.is_whole:
+    def evaluate(self, job: Job, seen: Volume) -> Outcome | None:
+        if seen.volume is not None and not job.owns(seen.volume):
+            return foreign(VOLUME, seen.volume)
+        if seen.is_complete:
             return Done(message=say("volume {name}", name=job.volume))
         return _away(job) if seen.snapshot is None else None
 
-    def act(self, job: Job, seen: Volume) -> None:
+    def apply(self, job: Job, seen: Volume) -> None:
         if seen.snapshot is None:
             return
-        if seen.seen is not None and _is_leftover(job, seen.seen):
+        if seen.volume is not None and _is_leftover(job, seen.volume):
             job.driver.remove_volume(job.volume)
         prepared = result_of(job, StepKind.PREPARE_RESTORE)
         if CANNOT_RAISE in prepared:
@@ -116,22 +116,22 @@ class RestoreData(Handler):
         flags = restore_flags(job.spec, job.member, bump)
         asked = _restoring(job, seen.snapshot, job.volume, flags)
         job.driver.restore_volume(asked, job.progress, job.stop)
-        job.made[_MADE] = job.volume
+        job.scratch[_MADE] = job.volume
 
 
 class ProveSnapshot(Handler):
     """A snapshot was restored on trial, and what came of it stands beside it."""
 
-    def look(self, job: Job) -> Manifest | None:
-        return job.tools.shelf.folder.manifest(job.spec.snapshot)
+    def observe(self, job: Job) -> Manifest | None:
+        return job.backends.catalog.folder.manifest(job.spec.snapshot)
 
-    def judge(self, job: Job, seen: Manifest | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
         if seen is None:
             return _away(job)
         is_tried = seen.proof.get("operation") == job.operation
         return judged_proof(seen) if is_tried else None
 
-    def act(self, job: Job, seen: Manifest | None) -> None:
+    def apply(self, job: Job, seen: Manifest | None) -> None:
         if seen is None:
             return
         if not job.spec.capabilities.images:
@@ -148,13 +148,13 @@ class ProveSnapshot(Handler):
             operation=job.operation,
         )
         job.guard()
-        job.tools.shelf.note_proof(seen.key, proof)
+        job.backends.catalog.record_verification(seen.key, proof)
 
 
 class KeepData(Handler):
     """The definition follows the members, which serve other data by now."""
 
-    def judge(self, job: Job, seen: None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: None) -> Outcome | None:
         result = commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
 
@@ -171,17 +171,17 @@ def _restoring(
     return Restoring(
         volume=volume,
         labels=job.labels,
-        snapshot=job.tools.shelf.folder.data(taken.key),
+        snapshot=job.backends.catalog.folder.data(taken.key),
         version=job.spec.version,
         flags=flags,
         image=ensure_etcdutl(job, job.step.host),
-        login=job.tools.login,
+        login=job.backends.login,
     )
 
 
 def _away(job: Job) -> Outcome:
     """It may be at another place: whoever copies brings it."""
-    why = job.tools.shelf.ask_for(job.spec.snapshot)
+    why = job.backends.catalog.request_download(job.spec.snapshot)
     return NotYet(why=why, retry_in=1) if why else _missing()
 
 

@@ -46,15 +46,15 @@ class Sight:
     reports: Mapping[str, MemberReport] = field(default_factory=dict)
     source: MemberSpec | None = None
     free: int = 0
-    room: int = 0
+    capacity: int = 0
 
 
 class TakeSnapshot(Handler):
     """The data of one member is in the panel's folder, checked and described."""
 
-    def look(self, job: Job) -> Sight:
-        shelf = job.tools.shelf
-        if taken := shelf.taken_by(job.operation, job.spec.name):
+    def observe(self, job: Job) -> Sight:
+        shelf = job.backends.catalog
+        if taken := shelf.find_by_operation(job.operation, job.spec.name):
             return Sight(taken=taken)
         answers = probe_patiently(job, lambda report: report.reachable)
         reports = without_strangers(job.spec, answers)
@@ -63,10 +63,10 @@ class TakeSnapshot(Handler):
             reports=reports,
             source=snapshot_source(job.spec, reports, _failed(job)),
             free=shelf.folder.free(),
-            room=shelf.room_for(job.spec.name, _reason(job)),
+            capacity=shelf.available_bytes(job.spec.name, _reason(job)),
         )
 
-    def judge(self, job: Job, seen: Sight) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Sight) -> Outcome | None:
         if seen.taken is not None:
             return Done(message=in_words(seen.taken), result={"key": seen.taken.key})
         if seen.source is None:
@@ -80,18 +80,18 @@ class TakeSnapshot(Handler):
             if refusal.code == UNANSWERED:
                 raise refusal
             return Failed(code=refusal.code, why=refusal.text, advice=refusal.advice)
-        if seen.room < said.db_size and _reason(job) not in _UNCAPPED:
-            return _too_many(said.db_size, max(seen.room, 0))
+        if seen.capacity < said.db_size and _reason(job) not in _UNCAPPED:
+            return _too_many(said.db_size, max(seen.capacity, 0))
         needed = said.db_size + DISK_NEEDED
         return _no_room(needed, seen.free) if seen.free < needed else None
 
-    def act(self, job: Job, seen: Sight) -> None:
+    def apply(self, job: Job, seen: Sight) -> None:
         if seen.source is None:
             return
         try:
             _copy(job, seen, seen.source)
         except Unavailable:
-            job.made[_FAILED] = " ".join({*_failed(job), seen.source.name})
+            job.scratch[_FAILED] = " ".join({*_failed(job), seen.source.name})
             raise
 
 
@@ -108,7 +108,7 @@ def _reason(job: Job) -> Reason:
 
 def _failed(job: Job) -> tuple[str, ...]:
     """Members that ended, or fell silent, while they were asked."""
-    return tuple(job.made.get(_FAILED, "").split())
+    return tuple(job.scratch.get(_FAILED, "").split())
 
 
 def _described(job: Job, seen: Sight, source: MemberSpec, calls: Snapshots) -> Manifest:
@@ -116,7 +116,7 @@ def _described(job: Job, seen: Sight, source: MemberSpec, calls: Snapshots) -> M
     spec, said = job.spec, seen.reports[source.name]
     return Manifest(
         cluster=spec.name,
-        cluster_uuid=job.tools.shelf.cluster_uuid(spec.name),
+        cluster_uuid=job.backends.catalog.cluster_uuid(spec.name),
         cluster_id=as_hex(said.cluster_id),
         taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
         revision=said.revision,
@@ -150,8 +150,8 @@ def _copy(job: Job, seen: Sight, source: MemberSpec) -> None:
     ):
         # A member that reckons its hash does not begin with a copy before it has it.
         first = next(pieces, b"")
-        told = beside.submit(hashes, job.spec, job.tools, there, described.revision)
-        job.tools.shelf.save(
+        told = beside.submit(hashes, job.spec, job.backends, there, described.revision)
+        job.backends.catalog.save(
             described,
             _counted(job, chain([first], pieces), total),
             job.guard,

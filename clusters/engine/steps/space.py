@@ -31,7 +31,7 @@ class Asked:
 class Compact(Handler):
     """All revisions before the current one are dropped."""
 
-    def look(self, job: Job) -> Asked | None:
+    def observe(self, job: Job) -> Asked | None:
         reports = probe_patiently(job, lambda report: report.serves)
         serving = [m for m in job.spec.voters if reports[m.name].serves]
         if not serving:
@@ -41,18 +41,18 @@ class Compact(Handler):
             revision=max(reports[member.name].revision for member in serving),
         )
 
-    def judge(self, job: Job, seen: Asked | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Asked | None) -> Outcome | None:
         if seen is None:
             return _nobody(job)
-        if dropped := job.made.get("compacted"):
+        if dropped := job.scratch.get("compacted"):
             text = say("compacted to revision {revision}", revision=dropped)
             return Done(message=text, result={"revision": int(dropped)})
         return None
 
-    def act(self, job: Job, seen: Asked | None) -> None:
+    def apply(self, job: Job, seen: Asked | None) -> None:
         if seen is not None:
             seen.calls.compact(seen.revision)
-            job.made["compacted"] = str(seen.revision)
+            job.scratch["compacted"] = str(seen.revision)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -69,7 +69,7 @@ class Defragment(Handler):
     It is never skipped: the reported size in use lags behind a compaction.
     """
 
-    def look(self, job: Job) -> Database:
+    def observe(self, job: Job) -> Database:
         report = job.etcd.probe(job.member.name, PROBE_SECONDS)
         try:
             free = job.driver.free_bytes(job.volume)
@@ -77,16 +77,16 @@ class Defragment(Handler):
             free = None
         return Database(report=report, disk_free=free)
 
-    def judge(self, job: Job, seen: Database) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Database) -> Outcome | None:
         if not seen.report.reachable:
             return Failed(
                 code="member_down",
                 why=say("{name} does not answer.", name=job.member.name),
                 advice=say("Start it first, then try again."),
             )
-        if "size_before" not in job.made:
+        if "size_before" not in job.scratch:
             return _lack_of_disk(job, seen)
-        before, size = int(job.made["size_before"]), seen.report.db_size
+        before, size = int(job.scratch["size_before"]), seen.report.db_size
         sizes = {"size": in_unit(size, before), "unit": unit(before)}
         if size >= before:
             return Done(message=say("database size: {size} {unit}", **sizes))
@@ -97,14 +97,14 @@ class Defragment(Handler):
         )
         return Done(message=text)
 
-    def act(self, job: Job, seen: Database) -> None:
+    def apply(self, job: Job, seen: Database) -> None:
         try:
             job.etcd.maintenance(job.member.name).defragment()
         except BackendError as error:
             if "no space left on device" in str(error):
                 raise _disk_filled(job) from error
             raise
-        job.made["size_before"] = str(seen.report.db_size)
+        job.scratch["size_before"] = str(seen.report.db_size)
 
 
 def _lack_of_disk(job: Job, seen: Database) -> Outcome | None:

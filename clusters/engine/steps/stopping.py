@@ -27,13 +27,13 @@ class Stopping:
 class StopMember(Handler):
     """It has ended in good order, and nothing but the panel starts it again."""
 
-    def look(self, job: Job) -> Stopping:
+    def observe(self, job: Job) -> Stopping:
         instance = job.driver.find_instance(job.instance)
         runs = instance is not None and instance.state == RunState.RUNNING
         awaited = tuple(_awaited(job)) if runs else ()
         return Stopping(instance=instance, awaited=awaited)
 
-    def judge(self, job: Job, seen: Stopping) -> Outcome | None:
+    def evaluate(self, job: Job, seen: Stopping) -> Outcome | None:
         if (gone := missing(job, seen.instance)) is not None:
             return gone
         there = seen.instance
@@ -45,7 +45,7 @@ class StopMember(Handler):
             return NotYet(why=why, retry_in=POLL_SECONDS)
         return None
 
-    def act(self, job: Job, seen: Stopping) -> None:
+    def apply(self, job: Job, seen: Stopping) -> None:
         if seen.instance is not None and job.owns(seen.instance):
             job.driver.stop_instance(seen.instance.id)
 
@@ -54,7 +54,7 @@ def _awaited(job: Job) -> Iterator[str]:
     """Whoever was restarted before it, and as many others as a quorum needs."""
     if BREAKS_QUORUM in job.accepted:
         return
-    reports = probe_members(job.spec, job.tools)
+    reports = probe_members(job.spec, job.backends)
     voters = [member for member in job.spec.voters if member.counts]
     others = [member for member in voters if member != job.member]
     down = [member for member in others if not reports[member.name].serves]

@@ -19,17 +19,17 @@ _AWAY = "away"
 class CreateVolume(Handler):
     """A place for the data of one member."""
 
-    def look(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObjectSeen | None:
         return job.driver.find_volume(job.volume)
 
-    def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
             return foreign(VOLUME, seen)
         return Done(message=say("volume {name}", name=seen.name))
 
-    def act(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
         job.driver.create_volume(job.volume, job.labels)
 
 
@@ -39,10 +39,10 @@ class RemoveVolume(Handler):
     def name(self, job: Job) -> str:
         return job.volume
 
-    def look(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObjectSeen | None:
         return job.driver.find_volume(self.name(job))
 
-    def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("its data is gone"))
         if not job.owns(seen):
@@ -54,7 +54,7 @@ class RemoveVolume(Handler):
             )
         return None
 
-    def act(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
         job.driver.remove_volume(self.name(job))
 
 
@@ -65,33 +65,33 @@ class RemoveOldData(RemoveVolume):
     def name(self, job: Job) -> str:
         return job.step.target
 
-    def look(self, job: Job) -> ObjectSeen | None:
-        if job.step.host not in job.tools.drivers:  # somebody has removed the host
-            job.made[_AWAY] = job.step.host
+    def observe(self, job: Job) -> ObjectSeen | None:
+        if job.step.host not in job.backends.drivers:  # somebody has removed the host
+            job.scratch[_AWAY] = job.step.host
             return None
         try:
-            return super().look(job)
+            return super().observe(job)
         except Unavailable:
             if job.spec.on(job.step.host) or job.waited < _AWAY_SECONDS:
                 raise
-            job.made[_AWAY] = job.step.host
+            job.scratch[_AWAY] = job.step.host
             return None
 
-    def judge(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
-        if _AWAY in job.made:
+    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+        if _AWAY in job.scratch:
             text = say(
                 "{host} is unreachable: the data is left there", host=job.step.host
             )
             return Done(message=text)
-        return super().judge(job, seen)
+        return super().evaluate(job, seen)
 
-    def act(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
         old = next(d for d in job.spec.old_data if d.volume == job.step.target)
         if all(member.name != old.member for member in job.spec.on(old.host)):
             left = job.driver.find_instance(instance_name(job.spec.name, old.member))
             if left is not None and job.owns(left):
                 job.driver.remove_instance(left.id)
-        super().act(job, seen)
+        super().apply(job, seen)
         if not job.spec.on(old.host):
             _remove_network(job)
 
@@ -118,7 +118,7 @@ def _networks_in_use(job: Job) -> set[str]:
     found = set()
     for host in job.spec.hosts:
         with suppress(BackendError):  # an engine that is away is not this one
-            networks = networks_of(job.tools.drivers[host])
+            networks = networks_of(job.backends.drivers[host])
             network = networks.find_network(job.spec.network_name)
             found |= {network.id} if network else set()
     return found

@@ -41,9 +41,9 @@ class AlarmState:
 class ClearAlarms(Handler):
     """No alarm is active. An alarm that still applies stays, and fails the step."""
 
-    def look(self, job: Job) -> AlarmState:
-        job.heard.clear()  # reports of earlier steps may show alarms disarmed since
-        probed = probe_members(job.spec, job.tools)
+    def observe(self, job: Job) -> AlarmState:
+        job.reports.clear()  # reports of earlier steps may show alarms disarmed since
+        probed = probe_members(job.spec, job.backends)
         reports = {name: report for name, report in probed.items() if report.reachable}
         member = next((m for m in job.spec.voters if probed[m.name].serves), None)
         if member is None:
@@ -62,12 +62,12 @@ class ClearAlarms(Handler):
             calls=calls, reports=reports, alarms=alarms, obsolete=obsolete
         )
 
-    def judge(self, job: Job, seen: AlarmState) -> Outcome | None:
+    def evaluate(self, job: Job, seen: AlarmState) -> Outcome | None:
         if seen.obsolete:
             return None
         return _blocker(job, seen) or Done(message=say("there is no alarm"))
 
-    def act(self, job: Job, seen: AlarmState) -> None:
+    def apply(self, job: Job, seen: AlarmState) -> None:
         try:
             for alarm in sorted(seen.obsolete):
                 seen.calls.disarm(alarm)
@@ -81,13 +81,13 @@ class ClearAlarms(Handler):
 class VerifyWrites(ClearAlarms):
     """No alarm is active, and the cluster has accepted a write."""
 
-    def judge(self, job: Job, seen: AlarmState) -> Outcome | None:
-        cleared = super().judge(job, seen)
+    def evaluate(self, job: Job, seen: AlarmState) -> Outcome | None:
+        cleared = super().evaluate(job, seen)
         if not isinstance(cleared, Done):
             return cleared
-        if _WRITE not in job.made:
+        if _WRITE not in job.scratch:
             return None
-        if job.made[_WRITE] == _ACCEPTED:
+        if job.scratch[_WRITE] == _ACCEPTED:
             return Done(message=say("the cluster accepted a test write"))
         return Done(
             message=say(
@@ -96,9 +96,9 @@ class VerifyWrites(ClearAlarms):
             )
         )
 
-    def act(self, job: Job, seen: AlarmState) -> None:
+    def apply(self, job: Job, seen: AlarmState) -> None:
         if seen.obsolete:
-            super().act(job, seen)
+            super().apply(job, seen)
             return
         try:
             seen.calls.test_write()
@@ -107,13 +107,13 @@ class VerifyWrites(ClearAlarms):
         except BackendError as error:
             if error.code not in _NOT_AUTHORIZED:
                 # The write itself may have raised an alarm, which explains it better.
-                failure = _blocker(job, self.look(job))
+                failure = _blocker(job, self.observe(job))
                 raise _as_error(
                     failure or write_failed(job.spec, error.text)
                 ) from error
-            job.made[_WRITE] = _DENIED
+            job.scratch[_WRITE] = _DENIED
         else:
-            job.made[_WRITE] = _ACCEPTED
+            job.scratch[_WRITE] = _ACCEPTED
 
 
 def _blocker(job: Job, seen: AlarmState) -> Failed | None:

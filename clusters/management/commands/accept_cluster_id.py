@@ -28,7 +28,7 @@ class Command(PanelCommand):
             help=_("the ID you saw; refused if it has changed since"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         accepted = actions.accept_cluster_id(
             asker, given.name, cluster_id=given.cluster_id
@@ -36,5 +36,5 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(queries.cluster_page(accepted.name)))
         else:
-            self.say(accepted.etcd_id)
+            self.print_line(accepted.etcd_id)
         return Exit.DONE

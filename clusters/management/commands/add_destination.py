@@ -44,7 +44,7 @@ class Command(PanelCommand):
         ):
             parser.add_argument(flag, default="", metavar="FILE", help=words)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         plain = {n: row for n, row in PLACE_FIELDS.items() if n not in _FILES}
         said = answers_from(
             given, {n: row for n, row in plain.items() if n != "address"}
@@ -56,18 +56,18 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(place))
         else:
-            self.say_table(place_table([place]))
+            self.print_table(place_table([place]))
             for line in disk_warnings([place]):
-                self.say(line)
+                self.print_line(line)
             if place.usable is None:
-                self.say(
+                self.print_line(
                     _(
                         "No worker has checked the destination yet. Is the panel "
                         "running?"
                     )
                 )
         if place.reason and not given.json:
-            self.complain(f"{place.reason} {place.cure}".rstrip())
+            self.print_error(f"{place.reason} {place.cure}".rstrip())
         return Exit.DONE if place.usable is not False else Exit.FAILED
 
 

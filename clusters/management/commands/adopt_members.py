@@ -28,7 +28,7 @@ class Command(PanelCommand):
             help=_("from show-cluster; refused if the differences have changed since"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         shown = queries.cluster_page(given.name).outdated
         actions.adopt_members(
             Asker(user=None, via=Via.COMMAND),
@@ -39,6 +39,8 @@ class Command(PanelCommand):
             self.print_json(asdict(queries.cluster_page(given.name)))
             return Exit.DONE
         for line in shown.differences if shown else ():
-            self.say(line)
-        self.say(_("The configuration of %s now matches its members.") % given.name)
+            self.print_line(line)
+        self.print_line(
+            _("The configuration of %s now matches its members.") % given.name
+        )
         return Exit.DONE

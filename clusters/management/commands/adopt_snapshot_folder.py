@@ -17,10 +17,10 @@ class Command(PanelCommand):
     help = gettext_noop("Use this home's snapshot folder from now on.")
     examples = ("",)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         root = actions.adopt_snapshot_folder(Asker(user=None, via=Via.COMMAND))
         if given.json:
             self.print_json({"folder": str(root)})
         else:
-            self.say(_("%s is now the panel's snapshot folder.") % root)
+            self.print_line(_("%s is now the panel's snapshot folder.") % root)
         return Exit.DONE

@@ -14,11 +14,11 @@ class Command(OperationCommand):
 
     help = gettext_noop("Cancel an operation; a create is rolled back.")
     examples = ("shop --wait", "1f3a9c2e")
-    wanted = (State.CANCELLED.value,)
-    act = staticmethod(actions.cancel_operation)
+    expected_states = (State.CANCELLED.value,)
+    action = staticmethod(actions.cancel_operation)
 
-    def started(self) -> str:
+    def started_message(self) -> str:
         return _("Cancelling: %(kind)s of %(cluster)s.")
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(self.outcome(progress))
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(self.outcome(progress))

@@ -42,7 +42,7 @@ class Command(PanelCommand):
             help=_("days between compaction and defragmentation runs, or `never`"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         changes: dict[str, Any] = {}
         if given.repair:
             changes["hands_off"] = given.repair == "off"
@@ -64,17 +64,19 @@ class Command(PanelCommand):
             self.print_json(asdict(page))
             return Exit.DONE
         is_paused = page.hands_off
-        self.say(
+        self.print_line(
             _("Automatic repair is paused")
             if is_paused
             else _("Automatic repair is on")
         )
         after = page.replace_after
-        self.say(
+        self.print_line(
             _("Lost members are replaced after %s min") % after
             if after
             else _("Lost members are replaced only on request")
         )
         if days := page.free_space_days:
-            self.say(_("Compaction and defragmentation run every %s days") % days)
+            self.print_line(
+                _("Compaction and defragmentation run every %s days") % days
+            )
         return Exit.DONE

@@ -33,7 +33,7 @@ class Command(PanelCommand):
             help=_("file with the secret access key; - for standard input"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         secret = text_of(given.secret_key_file, field="secret-key-file").rstrip("\r\n")
         asker = Asker(user=None, via=Via.COMMAND)
         actions.change_key(asker, given.name, given.access_key, secret)
@@ -41,7 +41,7 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(place))
         else:
-            self.say_table(place_table([place]))
+            self.print_table(place_table([place]))
         if place.reason and not given.json:
-            self.complain(f"{place.reason} {place.cure}".rstrip())
+            self.print_error(f"{place.reason} {place.cure}".rstrip())
         return Exit.DONE if place.usable is not False else Exit.FAILED

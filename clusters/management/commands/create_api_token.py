@@ -32,10 +32,10 @@ class Command(PanelCommand):
             help=_("days until it expires (default and maximum: 365)"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         token = actions.create_token(given.user, given.name, days=given.days)
         if given.json:
             self.print_json({"token": token, "user": given.user, "name": given.name})
         else:
-            self.say(token)
+            self.print_line(token)
         return Exit.DONE

@@ -43,7 +43,7 @@ class Command(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         request = request_from(given)
         if not request.hosts:
             await_host_checks()
@@ -55,4 +55,4 @@ class Command(BuildingCommand):
             given,
             lambda codes: actions.create_cluster(asker, replace(request, accept=codes)),
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)

@@ -45,7 +45,7 @@ class Command(PanelCommand):
             help=_("host name that members use for a store bound to 0.0.0.0"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         _validate_host(given.reached_as)
         made = actions.new_token(
             Asker(user=None, via=Via.COMMAND),
@@ -56,11 +56,11 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(queries.token_row(made.pk)))
         else:
-            self.say(made.address)
+            self.print_line(made.address)
         return Exit.DONE
 
-    def refuse(self, given: Namespace, refusal: PanelError) -> Exit:
-        code = super().refuse(given, refusal)
+    def report_error(self, given: Namespace, refusal: PanelError) -> Exit:
+        code = super().report_error(given, refusal)
         return Exit.FAILED if refusal.code == "token_not_ready" else code
 
 

@@ -48,7 +48,7 @@ class Command(StartingCommand):
         _add_external(parser)
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         request = _request(given)
         if not request.is_external:
@@ -61,20 +61,20 @@ class Command(StartingCommand):
                     asker, replace(request, accept=codes)
                 ),
             )
-            return self.answer(given, operation)
+            return self.report_operation(given, operation)
         store = actions.add_external_store(asker, request)
         if given.json:
             self.print_json(asdict(queries.store_page(store.name)))
         else:
-            self.say(_("Added %s; a worker checks it.") % store.name)
+            self.print_line(_("Added %s; a worker checks it.") % store.name)
         return Exit.DONE
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(f"{progress.cluster}: {progress.explanation}")
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(f"{progress.cluster}: {progress.explanation}")
         for line in store_table([queries.store_page(progress.cluster)]):
-            self.say(line)
+            self.print_line(line)
 
-    def result(self, progress: OperationProgress) -> dict[str, Any]:
+    def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
         if not progress.cluster_exists:
             return {}
         return {"store": asdict(queries.store_page(progress.cluster))}

@@ -36,7 +36,7 @@ class Command(StartingCommand):
         )
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         removal = queries.removal_of(given.name)
         question = _("Type %s to delete all this: ")
         confirm = typed(self, given, removal.name, question, _what_goes(removal))
@@ -48,11 +48,11 @@ class Command(StartingCommand):
             snapshot=given.snapshot,
         )
         if operation.rules.rolls_back:  # its rollback removes the same things
-            self.wanted = (State.CANCELLED.value, State.SUCCEEDED.value)
-        return self.answer(given, operation)
+            self.expected_states = (State.CANCELLED.value, State.SUCCEEDED.value)
+        return self.report_operation(given, operation)
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s was deleted.") % progress.cluster)
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("%s was deleted.") % progress.cluster)
 
 
 def _what_goes(removal: RemovalView) -> Iterator[str]:

@@ -24,12 +24,12 @@ class Command(PanelCommand):
         parser.add_argument("snapshot", help=_("snapshot ID or ID prefix"))
         add_accept(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot, by_cluster=False)
         row = actions.delete_snapshot(asker, found, accept=given.accept)
         if given.json:
             self.print_json({"id": str(row.pk), "file": row.key})
         else:
-            self.say(_("%s was deleted.") % row)
+            self.print_line(_("%s was deleted.") % row)
         return Exit.DONE

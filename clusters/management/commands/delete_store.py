@@ -31,7 +31,7 @@ class Command(StartingCommand):
         )
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         store = queries.store_page(given.name)
         known = {"name": store.name, "count": store.fresh_tokens}
         unused = _("%(name)s has %(count)s unused tokens.") % known
@@ -39,19 +39,19 @@ class Command(StartingCommand):
         asker = Asker(user=None, via=Via.COMMAND)
         operation = actions.delete_store(asker, store.name, confirm=confirm)
         if operation is None:
-            return self._forgotten(given, store)
+            return self._report_removed(given, store)
         if operation.rules.rolls_back:  # its rollback removes the same things
-            self.wanted = (State.CANCELLED.value, State.SUCCEEDED.value)
-        return self.answer(given, operation)
+            self.expected_states = (State.CANCELLED.value, State.SUCCEEDED.value)
+        return self.report_operation(given, operation)
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s was deleted.") % progress.cluster)
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("%s was deleted.") % progress.cluster)
 
-    def _forgotten(self, given: Namespace, store: StorePage) -> Exit:
+    def _report_removed(self, given: Namespace, store: StorePage) -> Exit:
         if given.json:
             self.print_json(asdict(store))
         else:
-            self.say(
+            self.print_line(
                 _("Removed %s from the panel; the store itself keeps running.")
                 % store.name
             )

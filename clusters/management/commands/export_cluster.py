@@ -29,14 +29,14 @@ class Command(PanelCommand):
             help=_("write the files into this folder"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         made = export(given.name, given.format)
         paths = write_files(given.to, made.files) if given.to else []
         if given.json:
             self.print_json({"format": made.format, "files": dict(made.files)})
         elif paths:
             for path in paths:
-                self.say(str(path))
+                self.print_line(str(path))
         else:
             self.stdout.write(made.text, ending="")
         return Exit.DONE

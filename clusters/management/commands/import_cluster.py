@@ -84,10 +84,10 @@ class Command(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         env_file = given.env_file or beside(given.file, ".env")
         if env_file and not given.json:
-            self.say(_("Reading variables from %s.") % env_file)
+            self.print_line(_("Reading variables from %s.") % env_file)
         if not given.host:
             await_host_checks()
         view = read_import(
@@ -100,18 +100,18 @@ class Command(BuildingCommand):
             env_file=_text(env_file, "env-file") if env_file else "",
         )
         if given.dry_run:
-            return self._try(given, view)
-        self._tell(given, view)
+            return self._dry_run(given, view)
+        self._print_report(given, view)
         asker = Asker(user=None, via=Via.COMMAND)
         operation = with_consent(
             self,
             given,
             lambda codes: actions.import_cluster(asker, view, accept=codes),
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)
 
-    def _try(self, given: Namespace, view: ImportView) -> Exit:
-        self._tell(given, view)
+    def _dry_run(self, given: Namespace, view: ImportView) -> Exit:
+        self._print_report(given, view)
         if view.problems or view.request is None:
             raise SpecError(view.problems)
         accept = (*view.request.accept, *given.accept)
@@ -126,7 +126,7 @@ class Command(BuildingCommand):
             return Exit.DONE
         return self.show_plan(given, preview)
 
-    def _tell(self, given: Namespace, view: ImportView) -> None:
+    def _print_report(self, given: Namespace, view: ImportView) -> None:
         if given.json:
             return
         for heading, lines in (
@@ -135,10 +135,12 @@ class Command(BuildingCommand):
             (_("Not understood:"), view.not_understood),
         ):
             for line in _listed(heading, lines):
-                self.say(line)
+                self.print_line(line)
         if view.joining:
-            self.say(_("Add these lines so that the other services reach the cluster:"))
-            self.say(indent(view.joining.rstrip(), "  "))
+            self.print_line(
+                _("Add these lines so that the other services reach the cluster:")
+            )
+            self.print_line(indent(view.joining.rstrip(), "  "))
 
 
 def _text(path: str, field: str) -> str:

@@ -42,7 +42,7 @@ class Command(PanelCommand):
             help=_("exit with code 5 if a listed cluster has a problem"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         refuse_unknown_states(given.state, STATES)
         wanted = given.state or STATES
         found = [row for row in _all() if row.verdict.state in wanted]
@@ -56,12 +56,12 @@ class Command(PanelCommand):
 
     def _show(self, given: Namespace, clusters: list[ClusterRow]) -> None:
         if clusters:
-            self.say_table(cluster_table(clusters))
+            self.print_table(cluster_table(clusters))
         elif given.state:
-            self.say(_("No cluster is in this state."))
+            self.print_line(_("No cluster is in this state."))
         else:
             line = self.command_line("create_cluster", "NAME", "--wait")
-            self.say(_("There are no clusters yet. Create one with: %s") % line)
+            self.print_line(_("There are no clusters yet. Create one with: %s") % line)
 
 
 def _all() -> list[ClusterRow]:

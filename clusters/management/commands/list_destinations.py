@@ -17,18 +17,20 @@ class Command(PanelCommand):
     help = gettext_noop("List backup destinations.")
     examples = ("",)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         places = queries.place_list()
         if given.json:
             self.print_json([asdict(place) for place in places])
             return Exit.DONE
         if not places:
-            self.say(_("No destinations: snapshots are only on the panel's disk."))
+            self.print_line(
+                _("No destinations: snapshots are only on the panel's disk.")
+            )
             return Exit.DONE
-        self.say_table(place_table(places))
+        self.print_table(place_table(places))
         for line in disk_warnings(places):
-            self.say(line)
+            self.print_line(line)
         for place in places:
             if place.reason:
-                self.say(f"{place.name}: {place.reason} {place.cure}".rstrip())
+                self.print_line(f"{place.name}: {place.reason} {place.cure}".rstrip())
         return Exit.DONE

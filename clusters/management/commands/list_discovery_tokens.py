@@ -24,12 +24,12 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         refuse_limit(given.limit)
         tokens, _more = queries.token_list(store=given.store, limit=given.limit)
         if given.json:
             self.print_json([asdict(token) for token in tokens])
             return Exit.DONE
         for line in token_table(tokens):
-            self.say(line)
+            self.print_line(line)
         return Exit.DONE

@@ -17,16 +17,16 @@ class Command(PanelCommand):
     help = gettext_noop("List the hosts where members can run.")
     examples = ("",)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         hosts = queries.host_list()
         if given.json:
             self.print_json([asdict(host) for host in hosts])
             return Exit.DONE
         if not hosts:
-            self.say(_("There are no hosts yet. Add one in the admin site."))
+            self.print_line(_("There are no hosts yet. Add one in the admin site."))
             return Exit.DONE
-        self.say_table(host_table(hosts))
+        self.print_table(host_table(hosts))
         for host in hosts:
             if host.reason:
-                self.say(f"{host.name}: {host.reason} {host.cure}".rstrip())
+                self.print_line(f"{host.name}: {host.reason} {host.cure}".rstrip())
         return Exit.DONE

@@ -34,7 +34,7 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         refuse_limit(given.limit)
         refuse_unknown_states(filter(None, [given.state]), State.values)
         operations, _more = queries.operation_list(
@@ -43,7 +43,7 @@ class Command(PanelCommand):
         if given.json:
             self.print_json([asdict(operation) for operation in operations])
         elif operations:
-            self.say_table(operation_table(operations))
+            self.print_table(operation_table(operations))
         else:
-            self.say(_("No operations found."))
+            self.print_line(_("No operations found."))
         return Exit.DONE

@@ -27,13 +27,13 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         refuse_limit(given.limit)
         rows, _more = queries.snapshot_list(cluster=given.cluster, limit=given.limit)
         if given.json:
             self.print_json([asdict(row) for row in rows])
         elif rows:
-            self.say_table(snapshot_table(rows))
+            self.print_table(snapshot_table(rows))
         else:
-            self.say(_("No snapshots found."))
+            self.print_line(_("No snapshots found."))
         return Exit.DONE

@@ -16,14 +16,14 @@ class Command(PanelCommand):
     help = gettext_noop("List discovery stores and their state.")
     examples = ("",)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         stores = queries.store_list()
         if given.json:
             self.print_json([asdict(store) for store in stores])
             return Exit.DONE
         for line in store_table(stores):
-            self.say(line)
+            self.print_line(line)
         for store in stores:
             if store.reason:
-                self.say(f"{store.name}: {store.reason} {store.cure}".rstrip())
+                self.print_line(f"{store.name}: {store.reason} {store.cure}".rstrip())
         return Exit.DONE

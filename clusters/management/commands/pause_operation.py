@@ -12,9 +12,9 @@ class Command(OperationCommand):
 
     help = gettext_noop("Pause an operation before the next member.")
     examples = ("shop --wait", "1f3a9c2e")
-    wanted = ()
-    wants_pause = True
-    act = staticmethod(actions.pause_operation)
+    expected_states = ()
+    expects_pause = True
+    action = staticmethod(actions.pause_operation)
 
-    def started(self) -> str:
+    def started_message(self) -> str:
         return _("Pausing: %(kind)s of %(cluster)s. It stops before the next member.")

@@ -25,7 +25,7 @@ class Command(PanelCommand):
         add_snapshot_argument(parser)
         parser.add_argument("--off", action="store_true", help=_("unpin the snapshot"))
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
         row = actions.pin_snapshot(asker, found, pinned=not given.off)
@@ -33,5 +33,5 @@ class Command(PanelCommand):
             self.print_json(asdict(queries.snapshot_row(row.pk)))
         else:
             words = _("%s is pinned.") if row.pinned else _("%s is not pinned.")
-            self.say(words % row)
+            self.print_line(words % row)
         return Exit.DONE

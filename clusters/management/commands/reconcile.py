@@ -27,7 +27,7 @@ class Command(PanelCommand):
             "--forever", action="store_true", help=_("repeat until Ctrl-C")
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         stop = threading.Event()
         if not given.forever:
             self._once(given, stop.is_set, quiet=False)
@@ -52,5 +52,5 @@ class Command(PanelCommand):
         if given.json and (advanced or not quiet):
             self.print_json({"operations": advanced}, indent=None)
         elif advanced or not quiet:
-            self.say(_("Operations resumed: %d") % advanced)
+            self.print_line(_("Operations resumed: %d") % advanced)
         return advanced

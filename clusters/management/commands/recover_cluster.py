@@ -45,11 +45,11 @@ class Command(StartingCommand):
         add_keep_revision(parser)
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         hosts = [name for part in given.hosts for name in part.split(",") if name]
         if not given.json:
-            self._tell(given.name, hosts)
+            self._print_relocations(given.name, hosts)
         question = _("Type %s to recreate all of its members: ")
         confirm = typed(self, given, given.name, question)
         operation = with_consent(
@@ -65,31 +65,31 @@ class Command(StartingCommand):
             ),
             _("Do it anyway? [y/N] "),
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)
 
-    def _tell(self, name: str, hosts: Sequence[str]) -> None:
+    def _print_relocations(self, name: str, hosts: Sequence[str]) -> None:
         """Where members go that cannot stay."""
         found = queries.recovery(name, hosts)
         for member in found.members:
             if member.goes_to:
                 known = {"name": member.name, "old": member.host, "new": member.goes_to}
-                self.say(
+                self.print_line(
                     _("%(old)s is unreachable: %(name)s moves to %(new)s.") % known
                 )
         if found.lone_host:
-            self.say(
+            self.print_line(
                 _("All members will then run on one machine: %s.") % found.lone_host
             )
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s is serving again.") % progress.cluster)
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("%s is serving again.") % progress.cluster)
         report = queries.recovery_report(progress.cluster)
         if report is None:
             return
-        self.say(report.saved)
-        self.say(report.lost)
+        self.print_line(report.saved)
+        self.print_line(report.lost)
         for host in report.away:
             words = _(
                 "%s is unreachable. Its old members will be stopped when it returns."
             )
-            self.say(words % host)
+            self.print_line(words % host)

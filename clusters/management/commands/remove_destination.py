@@ -24,7 +24,7 @@ class Command(PanelCommand):
         parser.add_argument("name", help=_("name of the destination"))
         parser.add_argument("--confirm", metavar="NAME", help=_("the name again"))
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         place = queries.place_row(given.name)
         confirm = typed(self, given, place.name, _("Type %s to remove it: "))
         actions.remove_place(
@@ -33,5 +33,7 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(place))
         else:
-            self.say(_("Removed %s from the panel; its copies are kept.") % place.name)
+            self.print_line(
+                _("Removed %s from the panel; its copies are kept.") % place.name
+            )
         return Exit.DONE

@@ -63,7 +63,7 @@ class Command(StartingCommand):
         add_settings_arguments(parser)
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
         settings = settings_from(given)
@@ -76,7 +76,7 @@ class Command(StartingCommand):
                 accept=given.accept,
                 settings=replace(settings, raise_revision=not given.keep_revision),
             )
-            return self.answer(given, operation)
+            return self.report_operation(given, operation)
         settings.refuse_in_place()
         question = _("Type %s to restore it to this snapshot: ")
         name = queries.snapshot_row(found).cluster
@@ -93,7 +93,7 @@ class Command(StartingCommand):
             ),
             _("Do it anyway? [y/N] "),
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s serves the data of the snapshot.") % progress.cluster)
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("%s serves the data of the snapshot.") % progress.cluster)

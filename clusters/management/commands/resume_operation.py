@@ -13,7 +13,7 @@ class Command(OperationCommand, BuildingCommand):
 
     help = gettext_noop("Resume a paused operation.")
     examples = ("shop --wait", "1f3a9c2e")
-    act = staticmethod(actions.resume_operation)
+    action = staticmethod(actions.resume_operation)
 
-    def started(self) -> str:
+    def started_message(self) -> str:
         return _("Resumed: %(kind)s of %(cluster)s.")

@@ -30,16 +30,16 @@ class Command(OperationCommand, BuildingCommand):
             help=_("continue without the safety snapshot at which it stopped"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         operation = actions.retry_operation(
             Asker(user=None, via=Via.COMMAND),
             find_operation(given.operation),
             snapshot=not given.no_snapshot,
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)
 
-    def succeeded(self, progress: OperationProgress) -> None:
+    def print_success(self, progress: OperationProgress) -> None:
         if progress.cluster_exists:
-            super().succeeded(progress)
+            super().print_success(progress)
         else:
-            self.say(self.outcome(progress))
+            self.print_line(self.outcome(progress))

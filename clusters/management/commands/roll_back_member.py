@@ -12,9 +12,9 @@ class Command(OperationCommand):
 
     help = gettext_noop("Roll back the latest member in a paused operation.")
     examples = ("shop --wait",)
-    wanted = ()
-    wants_pause = True
-    act = staticmethod(actions.take_member_back)
+    expected_states = ()
+    expects_pause = True
+    action = staticmethod(actions.take_member_back)
 
-    def started(self) -> str:
+    def started_message(self) -> str:
         return _("Rolling back a member: %(kind)s of %(cluster)s.")

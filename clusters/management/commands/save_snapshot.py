@@ -33,12 +33,12 @@ class Command(PanelCommand):
         add_snapshot_argument(parser)
         parser.add_argument("file", type=Path, help=_("file or folder to write to"))
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         snapshot_id = find_snapshot(given.snapshot)
         if not actions.fetch_snapshot(asker, snapshot_id).is_here:
             if not given.json:
-                self.say(_("Copying it to the panel's disk first."))
+                self.print_line(_("Copying it to the panel's disk first."))
             waited_for(lambda: queries.snapshot_row(snapshot_id).is_here, _LONGEST)
         found = actions.open_snapshot(asker, snapshot_id)
         wanted = given.file / found.name if given.file.is_dir() else given.file
@@ -52,5 +52,5 @@ class Command(PanelCommand):
         if given.json:
             self.print_json({"file": str(wanted), "size": found.size})
         else:
-            self.say(str(wanted))
+            self.print_line(str(wanted))
         return Exit.DONE

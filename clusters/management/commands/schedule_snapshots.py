@@ -39,7 +39,7 @@ class Command(PanelCommand):
             parser.add_argument(f"--{name}", type=int, metavar="N", help=words)
         add_accept(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         changes: dict[str, int | None] = {
             name: getattr(given, name)
             for name in ("hourly", "daily", "weekly")
@@ -54,7 +54,7 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(found))
         else:
-            self.say(_in_words(found))
+            self.print_line(_in_words(found))
         return Exit.DONE
 
 

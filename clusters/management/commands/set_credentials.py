@@ -42,7 +42,7 @@ class Command(PanelCommand):
         )
         add_accept(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         if given.forget:
             actions.forget_login(asker, given.name)
@@ -60,10 +60,12 @@ class Command(PanelCommand):
             self.print_json(asdict(found))
         elif found.user:
             said = _("The panel now authenticates to {name} as {user}.")
-            self.say(said.replace("{name}", given.name).replace("{user}", found.user))
+            self.print_line(
+                said.replace("{name}", given.name).replace("{user}", found.user)
+            )
         else:
             said = _("Removed the panel's etcd credentials for {name}.")
-            self.say(said.replace("{name}", given.name))
+            self.print_line(said.replace("{name}", given.name))
         return Exit.DONE
 
 

@@ -30,7 +30,7 @@ class Command(PanelCommand):
             help=", ".join(OLD_ROLES.values()),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         user = user_named(given.user)
         stored = {current: old for old, current in OLD_ROLES.items()}
         role = stored.get(given.role, given.role)
@@ -39,5 +39,5 @@ class Command(PanelCommand):
         if given.json:
             self.print_json({"user": user.name, "role": role})
         else:
-            self.say(f"{user.name}: {given.role}")
+            self.print_line(f"{user.name}: {given.role}")
         return Exit.DONE

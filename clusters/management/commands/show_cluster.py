@@ -29,14 +29,14 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         page = queries.cluster_page(given.name)
         space = queries.database_space(given.name)
         if given.json:
             self.print_json(asdict(page) | {"space": _as_json(space)})
         else:
             for line in _lines(page, space):
-                self.say(line)
+                self.print_line(line)
         return Exit.DONE
 
 

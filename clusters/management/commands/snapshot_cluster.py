@@ -25,10 +25,10 @@ class Command(StartingCommand):
         parser.add_argument("name", help=_("name of the cluster"))
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
-        return self.answer(given, actions.take_snapshot(asker, given.name))
+        return self.report_operation(given, actions.take_snapshot(asker, given.name))
 
-    def succeeded(self, progress: OperationProgress) -> None:
+    def print_success(self, progress: OperationProgress) -> None:
         rows, _more = queries.snapshot_list(cluster=progress.cluster, limit=1)
-        self.say_table(snapshot_table(rows))
+        self.print_table(snapshot_table(rows))

@@ -37,7 +37,7 @@ class Command(StartingCommand):
         add_keep_revision(parser)
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         question = _("Type %s to return to the pre-restore data: ")
         confirm = typed(self, given, given.name, question)
@@ -53,7 +53,7 @@ class Command(StartingCommand):
             ),
             _("Do it anyway? [y/N] "),
         )
-        return self.answer(given, operation)
+        return self.report_operation(given, operation)
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("%s serves the pre-restore data again.") % progress.cluster)
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("%s serves the pre-restore data again.") % progress.cluster)

@@ -41,7 +41,7 @@ class Command(PanelCommand):
             help=_("member_database: accept that the newest writes may be missing"),
         )
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         called = "" if given.file == STANDARD_INPUT else given.file
         with actions.upload_snapshot(asker, name=given.name) as upload:
@@ -57,5 +57,5 @@ class Command(PanelCommand):
         if given.json:
             self.print_json(asdict(row))
         else:
-            self.say_table(snapshot_table([row]))
+            self.print_table(snapshot_table([row]))
         return Exit.DONE

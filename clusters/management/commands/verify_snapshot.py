@@ -26,10 +26,10 @@ class Command(StartingCommand):
         add_snapshot_argument(parser)
         super().add_arguments(parser)
 
-    def ask(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> Exit:
         asker = Asker(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
-        return self.answer(given, actions.prove_snapshot(asker, found))
+        return self.report_operation(given, actions.prove_snapshot(asker, found))
 
-    def succeeded(self, progress: OperationProgress) -> None:
-        self.say(_("The snapshot of %s can be restored.") % progress.cluster)
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("The snapshot of %s can be restored.") % progress.cluster)

@@ -43,7 +43,7 @@ def measure(count: int) -> list[Outcome]:
         door.usable_host("local")
         with filled(door, etcd.name) as endpoints:
             sides = Sides(panel, door, etcd, endpoints)
-            sides.await_the_daily_test()
+            sides.await_verification()
             saved = pairs.in_turn(count, sides.saves, sides.saves_by_tool)
             snapshot = sides.newest()  # each restore adds a newer safety snapshot
             restored = pairs.in_turn(
@@ -91,7 +91,7 @@ class Sides:
         self.aside.mkdir()
         self.door, self.etcd, self.endpoints = door, etcd, endpoints
 
-    def await_the_daily_test(self) -> None:
+    def await_verification(self) -> None:
         """It follows the first snapshot, and would take time from whoever is next."""
         self.saves(0)
         ends = time.monotonic() + 60

@@ -39,7 +39,7 @@ def test_a_static_cluster_goes_on_with_its_data_and_begins_anew_as_itself(
     with docker_world(which) as world:
         left = Leaving(world, tmp_path, definition(world, cluster_token="to.leave"))
         left.form(static_bootstrap)
-        left.goes_on_and_begins_anew()
+        left.assert_resumes_and_rebootstraps()
         asked = replace(left.imported(), name=world.name, hosts=("docker",))
         assert draft(asked, offers(offer())) == left.spec
 
@@ -89,7 +89,7 @@ def test_a_cluster_by_v2_discovery_keeps_its_identity_without_its_store(
     left = Leaving(world, tmp_path, met)
     left.form(lambda spec, member: v2_flags(spec.ticket))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
-    left.goes_on_and_begins_anew()
+    left.assert_resumes_and_rebootstraps()
     again = left.imported()
     assert again.bootstrap == "discovery_v2"
     assert again.discovery.url == ticket.url
@@ -110,7 +110,7 @@ def test_a_cluster_by_v3_discovery_keeps_its_identity_without_its_store(
     left = Leaving(world, tmp_path, met)
     left.form(lambda spec, member: v3_flags(spec.ticket, OPEN_ACCESS, {}))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
-    left.goes_on_and_begins_anew()
+    left.assert_resumes_and_rebootstraps()
     assert left.imported().bootstrap == "discovery_v3"
 
 

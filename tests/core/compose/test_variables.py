@@ -25,7 +25,7 @@ from clusters.core.compose.writing import escaped
 )
 def test_defaults_take_the_place_of_variables(written, text):
     filled = fill(written)
-    assert (filled.text, filled.missing, filled.is_wrong) == (text, (), False)
+    assert (filled.text, filled.missing, filled.is_invalid) == (text, (), False)
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_which_defaults_were_taken_is_known():
     "written", ["$", "a$ b", "${", "${}", "${A", "${1A}", "${A!x}", "${A:-${B}"]
 )
 def test_what_compose_would_refuse_is_wrong(written):
-    assert fill(written).is_wrong
+    assert fill(written).is_invalid
     assert fill(written).text == written
 
 
@@ -63,13 +63,13 @@ def test_what_compose_would_refuse_is_wrong(written):
     "written", ["${A:-" * 2000 + "}" * 2000, "${A:-" * 50_000, "$" * 100_001]
 )
 def test_hostile_depth_is_refused_at_once(written):
-    assert fill(written).is_wrong
+    assert fill(written).is_invalid
 
 
 @given(st.text())
 def test_escaped_words_are_read_as_they_were(words):
     filled = fill(escaped(words))
-    assert (filled.text, filled.missing, filled.is_wrong) == (words, (), False)
+    assert (filled.text, filled.missing, filled.is_invalid) == (words, (), False)
 
 
 @given(st.text(alphabet="${}A:-?+ x"))

@@ -51,7 +51,7 @@ class Etcd:
     def text(self) -> str:
         return self.log.read_text(errors="replace")
 
-    def says(self, *words: str) -> "Etcd":
+    def wait_for_log(self, *words: str) -> "Etcd":
         """Wait until it has written all of these words."""
         await_that(lambda: all(w in self.text for w in words), self, words)
         return self
@@ -119,7 +119,7 @@ class Bench:
         flags = self.member(name)
         return flags | {"initial_cluster": listed(flags)} | changes
 
-    def with_names(self, flags, *zone: str, mood: str = "answers") -> Etcd:
+    def start_with_dns(self, flags, *zone: str, mood: str = "answers") -> Etcd:
         """Run it where a name server knows these records of ex.test, and nothing else.
 
         Whoever is not allowed to make a namespace can not provoke these words.

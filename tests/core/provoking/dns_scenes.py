@@ -32,35 +32,35 @@ def record(bench, port, target="n1"):
 @scene("srv_not_found")
 def dns_has_no_srv_records(bench, stores):
     flags, _ = named(bench)
-    return bench.with_names(flags, "n1 60 IN A 127.0.0.1").ends().heard("ex.test")
+    return bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1").ends().heard("ex.test")
 
 
 @scene("srv_without_this_member")
 def dns_record_has_another_port(bench, stores):
     flags, peer = named(bench)
     zone = (record(bench, peer + 1), "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).ends().heard("n1")
+    return bench.start_with_dns(flags, *zone).ends().heard("n1")
 
 
 @scene("srv_without_this_member")
 def dns_record_has_another_address(bench, stores):
     flags, peer = named(bench)
     zone = (record(bench, peer, "n2"), "n1 60 IN A 127.0.0.1", "n2 60 IN A 127.0.0.2")
-    return bench.with_names(flags, *zone).ends().heard("n1")
+    return bench.start_with_dns(flags, *zone).ends().heard("n1")
 
 
 @scene("srv_target_unknown")
 def dns_target_has_no_address(bench, stores):
     flags, peer = named(bench)
     zone = (record(bench, peer, "gone"), "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).ends().heard("gone.ex.test")
+    return bench.start_with_dns(flags, *zone).ends().heard("gone.ex.test")
 
 
 @scene("name_not_resolved")
 def dns_does_not_know_what_the_member_advertises(bench, stores):
     flags, peer = named(bench, host="zz.ex.test")
     zone = (record(bench, peer), "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).ends().heard("zz.ex.test")
+    return bench.start_with_dns(flags, *zone).ends().heard("zz.ex.test")
 
 
 @scene("srv_not_found", ("3.4",))
@@ -68,20 +68,20 @@ def dns_over_plain_http_where_that_can_not_work(bench, stores):
     peer = free_port()
     flags = bench.member("n1", discovery_srv="ex.test")
     zone = (f"_etcd-server._tcp 60 IN SRV 0 0 {peer} n1", "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).ends().heard("ex.test")
+    return bench.start_with_dns(flags, *zone).ends().heard("ex.test")
 
 
 @scene("name_server_fails")
 def dns_server_fails(bench, stores):
     flags, _ = named(bench)
-    etcd = bench.with_names(flags, "n1 60 IN A 127.0.0.1", mood="servfail")
+    etcd = bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1", mood="servfail")
     return etcd.ends().heard("server misbehaving")
 
 
 @scene("name_server_fails")
 def dns_server_is_silent(bench, stores):
     flags, _ = named(bench)
-    etcd = bench.with_names(flags, "n1 60 IN A 127.0.0.1", mood="silent")
+    etcd = bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1", mood="silent")
     return etcd.ends().heard("i/o timeout")
 
 
@@ -90,7 +90,7 @@ def dns_has_one_record_twice(bench, stores):
     flags, peer = named(bench)
     other = record(bench, peer).replace("SRV 0 0", "SRV 5 0")
     zone = (record(bench, peer), other, "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).ends().heard(f"n1.ex.test:{peer}")
+    return bench.start_with_dns(flags, *zone).ends().heard(f"n1.ex.test:{peer}")
 
 
 @scene("srv_scheme_differs", FROM_3_5)
@@ -100,7 +100,7 @@ def dns_records_are_of_the_other_scheme(bench, stores):
         f"_etcd-server-ssl._tcp 60 IN SRV 0 0 {peer} n1",
         "n1 60 IN A 127.0.0.1",
     )
-    etcd = bench.with_names(flags, *zone).ends()
+    etcd = bench.start_with_dns(flags, *zone).ends()
     return etcd.heard(f"https://n1.ex.test:{peer}", f"http://n1.ex.test:{peer}")
 
 
@@ -108,8 +108,8 @@ def dns_records_are_of_the_other_scheme(bench, stores):
 def static_peer_has_a_name_that_nobody_knows(bench, stores):
     flags = bench.member(initial_advertise_peer_urls="http://n1.ex.test:2380")
     flags["initial_cluster"] = "a=http://127.0.0.1:2380"
-    etcd = bench.with_names(flags)
-    return etcd.says("failed to resolve").heard("n1.ex.test")
+    etcd = bench.start_with_dns(flags)
+    return etcd.wait_for_log("failed to resolve").heard("n1.ex.test")
 
 
 # etcd leaves it out and forms a smaller cluster: only the panel's own look notices.
@@ -117,11 +117,11 @@ def static_peer_has_a_name_that_nobody_knows(bench, stores):
 def dns_one_target_of_two_has_no_address(bench, stores):
     flags, peer = named(bench)
     zone = (record(bench, peer), record(bench, peer, "gone"), "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).says(READY).heard()
+    return bench.start_with_dns(flags, *zone).wait_for_log(READY).heard()
 
 
 @scene("")
 def dns_that_is_right(bench, stores):
     flags, peer = named(bench)
     zone = (record(bench, peer), "n1 60 IN A 127.0.0.1")
-    return bench.with_names(flags, *zone).says(READY).heard()
+    return bench.start_with_dns(flags, *zone).wait_for_log(READY).heard()

@@ -27,18 +27,18 @@ class Answer(socketserver.BaseRequestHandler):
     """One question by UDP, answered from the zone, with its targets' addresses."""
 
     zone: dns.zone.Zone
-    mood = "answers"
+    behavior = "answers"
 
     def handle(self) -> None:
         packet, socket = self.request
-        if self.mood == "silent":
+        if self.behavior == "silent":
             return
         asked = dns.message.from_wire(packet)
         (question,) = asked.question
         answer = dns.message.make_response(asked)
         answer.flags |= dns.flags.AA
         found = self._find(question.name, question.rdtype)
-        if self.mood == "servfail":
+        if self.behavior == "servfail":
             answer.set_rcode(dns.rcode.SERVFAIL)
         elif found is not None:
             answer.answer.append(found)
@@ -58,7 +58,7 @@ class Answer(socketserver.BaseRequestHandler):
 
 
 def main(mood: str, zone_file: str, *command: str) -> int:
-    Answer.mood = mood
+    Answer.behavior = mood
     text = f"@ 60 IN SOA ns hostmaster 1 60 60 60 60\n{Path(zone_file).read_text()}"
     Answer.zone = dns.zone.from_text(text, ORIGIN, relativize=False, check_origin=False)
     server = socketserver.ThreadingUDPServer(("127.0.0.1", 53), Answer)

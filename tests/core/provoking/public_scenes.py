@@ -23,7 +23,7 @@ def public_token_is_gone(bench, stores):
 @scene("discovery_full", UP_TO_3_6)
 def public_token_is_full(bench, stores):
     url = service(bench, stores).new(1)
-    bench.etcd("a", discovery=url).says(READY)
+    bench.etcd("a", discovery=url).wait_for_log(READY)
     return bench.etcd("b", discovery=url, discovery_fallback="exit").ends().heard()
 
 
@@ -37,7 +37,7 @@ def public_two_of_one_name(bench, stores):
 @scene("discovery_duplicate_id", UP_TO_3_6)
 def public_killed_while_it_waited_and_started_again(bench, stores):
     flags = bench.member(discovery=service(bench, stores).new(2))
-    bench.start(flags).says(WAITS).kill()
+    bench.start(flags).wait_for_log(WAITS).kill()
     return bench.start(flags).ends().heard()
 
 

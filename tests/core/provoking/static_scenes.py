@@ -23,7 +23,7 @@ READ_ONLY = 'mount --bind "$0" "$0" && mount -o remount,ro,bind "$0" && exec "$@
 def one(bench, **changes):
     """A cluster of one that serves."""
     flags = bench.static(**QUICK, **changes)
-    etcd = bench.start(flags).says(READY)
+    etcd = bench.start(flags).wait_for_log(READY)
     return flags, Store(etcd, flags["advertise_client_urls"])
 
 
@@ -56,7 +56,7 @@ def member_lost_its_data(bench, stores):
     flags = [each | {"initial_cluster": listed(*both)} for each in both]
     running = [bench.start(each) for each in flags]
     for etcd in running:
-        etcd.says(READY)
+        etcd.wait_for_log(READY)
     await_true(lambda: knows_how_to_reach_clients_of(flags[0], 2))
     running[1].kill()
     shutil.rmtree(flags[1]["data_dir"])
@@ -76,7 +76,7 @@ def removed(bench):
     first, store = one(bench, strict_reconfig_check="false")
     flags = joining(bench, first)
     member = added(store, flags)
-    etcd = bench.start(flags).says(READY)
+    etcd = bench.start(flags).wait_for_log(READY)
     await_true(lambda: is_removed(store, member))
     return flags, etcd
 
@@ -110,13 +110,13 @@ def members_have_different_tokens(bench, stores):
     first, _ = (
         bench.start(each | {"initial_cluster_token": each["name"]}) for each in flags
     )
-    return first.says("cluster ID mismatch").heard()
+    return first.wait_for_log("cluster ID mismatch").heard()
 
 
 @scene("version_too_old", tuple(OLDER))
 def older_etcd_on_newer_data(bench, stores):
     flags, store = one(bench)
-    store.etcd.says("cluster version is updated").kill()
+    store.etcd.wait_for_log("cluster version is updated").kill()
     return bench.start(flags, line=OLDER[bench.line]).ends().heard()
 
 
@@ -124,22 +124,22 @@ def older_etcd_on_newer_data(bench, stores):
 @scene("version_too_old", ("3.7",))
 def older_etcd_on_data_that_a_newer_one_wrote_in_full(bench, stores):
     flags, store = one(bench)
-    store.etcd.says('"new-storage-version":"3.7.0"').stop()
+    store.etcd.wait_for_log('"new-storage-version":"3.7.0"').stop()
     older = bench.start(flags, line=OLDER[bench.line])
-    return older.says("is not supported").ends().heard()
+    return older.wait_for_log("is not supported").ends().heard()
 
 
 def held_keys_of_v2(bench, later: int):
     """A member of 3.5 that held such a key, and then took so many others."""
     flags = bench.static(snapshot_count="3", enable_v2="true")
-    old = bench.start(flags, line="3.5").says(READY)
+    old = bench.start(flags, line="3.5").wait_for_log(READY)
     store = Store(old, flags["advertise_client_urls"])
     # Under the prefix of a person's own: what is below /_etcd, etcd 3.6 overlooks.
     ask(f"{store.endpoint}/v2/keys/discovery/t", b"value=3", method="PUT")
     for _ in range(later):
         store.v3_token("3")
     if later:
-        old.says("saved snapshot")
+        old.wait_for_log("saved snapshot")
     old.kill()
     del flags["enable_v2"]
     return bench.start(flags).ends().heard()
@@ -164,7 +164,7 @@ def quota_is_reached(bench, stores):
             store.call("kv/put", key="YQ==", value="YWFh" * 4000)
         except OSError:
             break
-    return store.etcd.says("NOSPACE").heard()
+    return store.etcd.wait_for_log("NOSPACE").heard()
 
 
 @scene("too_many_learners", ("3.5", "3.6", "3.7"))
@@ -174,7 +174,7 @@ def one_learner_more_than_may_be(bench, stores):
         url = bench.member("b")["initial_advertise_peer_urls"]
         with suppress(OSError):
             store.call("cluster/member/add", peerURLs=[url], isLearner=True)
-    return store.etcd.says("too many learner").heard()
+    return store.etcd.wait_for_log("too many learner").heard()
 
 
 @scene("data_in_use")
@@ -182,7 +182,7 @@ def data_is_open_in_another_etcd(bench, stores):
     first, _ = one(bench)
     return (
         bench.etcd(data_dir=first["data_dir"], initial_cluster=None)
-        .says("flocked by another process")
+        .wait_for_log("flocked by another process")
         .heard()
     )
 
@@ -223,7 +223,7 @@ def certificate_is_no_certificate(bench, stores):
 def other_member_never_starts(bench, stores):
     both = [bench.member(name, **QUICK) for name in "ab"]
     flags = both[0] | {"initial_cluster": listed(*both)}
-    return bench.start(flags).says("connection refused").heard()
+    return bench.start(flags).wait_for_log("connection refused").heard()
 
 
 @scene("environment_conflicts")
@@ -245,7 +245,7 @@ def peers_do_not_trust_one_another(bench, stores):
         both.append(flags | tls | {"peer_auto_tls": "true"})
     first, second = (each | {"initial_cluster": listed(*both)} for each in both)
     fixtures = Path(second["data_dir"], "fixtures/peer")
-    other = bench.start(second).says("created key file")
+    other = bench.start(second).wait_for_log("created key file")
     first |= {"peer_trusted_ca_file": str(fixtures / "cert.pem")}
     del first["peer_auto_tls"]
     first |= {
@@ -254,4 +254,4 @@ def peers_do_not_trust_one_another(bench, stores):
         "peer_client_cert_auth": "true",
     }
     (bench.folder / "other").mkdir()
-    return bench.start(first).says("tls: ").heard() if other else None
+    return bench.start(first).wait_for_log("tls: ").heard() if other else None

@@ -83,17 +83,17 @@ class Stores:
             if name not in self.running:
                 self.running[name] = self._start(line, scheme, changes)
                 if login:
-                    self._ask_for_login(self.running[name])
+                    self._enable_auth(self.running[name])
             return self.running[name]
 
     def _start(self, line: str, scheme: str, changes) -> Store:
         flags = self.bench.static("store", **changes)
         endpoint = flags["advertise_client_urls"].replace("http:", f"{scheme}:")
         flags |= {"listen_client_urls": endpoint, "advertise_client_urls": endpoint}
-        etcd = self.bench.start(flags, line=line).says(READY)
+        etcd = self.bench.start(flags, line=line).wait_for_log(READY)
         return Store(etcd, endpoint)
 
-    def _ask_for_login(self, store: Store) -> None:
+    def _enable_auth(self, store: Store) -> None:
         store.call("auth/role/add", name="root")
         store.call("auth/user/add", name="root", password="correct")
         store.call("auth/user/grant", user="root", role="root")

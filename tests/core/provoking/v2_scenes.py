@@ -43,14 +43,14 @@ def v2_store_has_no_v2_any_more(bench, stores):
 @scene("discovery_duplicate_id", UP_TO_3_6)
 def v2_killed_while_it_waited(bench, stores):
     flags = bench.member(discovery=stores.v2.v2_token("2"))
-    bench.start(flags).says(WAITS).kill()
+    bench.start(flags).wait_for_log(WAITS).kill()
     return bench.start(flags).ends().heard()
 
 
 @scene("discovery_duplicate_id", UP_TO_3_6)
 def v2_data_was_removed(bench, stores):
     flags = bench.member(discovery=stores.v2.v2_token("1"))
-    bench.start(flags).says(READY).kill()
+    bench.start(flags).wait_for_log(READY).kill()
     shutil.rmtree(flags["data_dir"])
     return bench.start(flags).ends().heard()
 
@@ -65,7 +65,7 @@ def v2_two_of_one_name(bench, stores):
 def full(bench, stores):
     """A token whose cluster of one has formed."""
     url = stores.v2.v2_token("1")
-    bench.etcd(discovery=url).says(READY)
+    bench.etcd(discovery=url).wait_for_log(READY)
     return url
 
 
@@ -82,24 +82,26 @@ def v2_full_and_no_proxy_by_default(bench, stores):
 
 @scene("became_proxy", UP_TO_3_5)
 def v2_full_and_a_proxy_by_default(bench, stores):
-    return bench.etcd("b", discovery=full(bench, stores)).says(PROXY_READY).heard()
+    return (
+        bench.etcd("b", discovery=full(bench, stores)).wait_for_log(PROXY_READY).heard()
+    )
 
 
 @scene("proxy_and_member_data", UP_TO_3_5)
 def v2_proxy_started_again(bench, stores):
     flags = bench.member("b", discovery=full(bench, stores))
-    bench.start(flags).says(PROXY_READY).kill()
+    bench.start(flags).wait_for_log(PROXY_READY).kill()
     return bench.start(flags).ends().heard()
 
 
 @scene("proxy_gone", ("3.6",))
 def data_of_a_proxy_under_an_etcd_that_has_none(bench, stores):
     first = bench.static()
-    bench.start(first).says(READY)
+    bench.start(first).wait_for_log(READY)
     flags = bench.member(
         "b", initial_cluster=f"a={first['initial_advertise_peer_urls']}"
     )
-    bench.start(flags | {"proxy": "on"}, line="3.5").says(PROXY_READY).kill()
+    bench.start(flags | {"proxy": "on"}, line="3.5").wait_for_log(PROXY_READY).kill()
     assert Path(flags["data_dir"], "proxy").is_dir()
     return bench.start(flags).ends().heard()
 
@@ -128,29 +130,29 @@ def v2_discovery_of_an_etcd_that_has_none(bench, stores):
 def v2_store_does_not_answer(bench, stores):
     port = free_port()
     etcd = bench.etcd(discovery=f"http://127.0.0.1:{port}/v2/keys/t")
-    return etcd.says(RETRIES).heard(f"http://127.0.0.1:{port}")
+    return etcd.wait_for_log(RETRIES).heard(f"http://127.0.0.1:{port}")
 
 
 @scene("discovery_waiting", UP_TO_3_6)
 def v2_one_of_three_waits(bench, stores):
-    etcd = bench.etcd(discovery=stores.v2.v2_token("3")).says(WAITS)
+    etcd = bench.etcd(discovery=stores.v2.v2_token("3")).wait_for_log(WAITS)
     return etcd.heard("1", "2")
 
 
 @scene("discovery_waiting", UP_TO_3_6)
 def v2_two_of_three_wait(bench, stores):
     url = stores.v2.v2_token("3")
-    bench.etcd("b", discovery=url).says(WAITS)
-    etcd = bench.etcd("a", discovery=url).says(WAITS)
+    bench.etcd("b", discovery=url).wait_for_log(WAITS)
+    etcd = bench.etcd("a", discovery=url).wait_for_log(WAITS)
     return etcd.heard("2", "1")
 
 
 @scene("discovery_unreachable", UP_TO_3_6)
 def v2_store_dies_while_a_member_waits(bench, stores):
     own = Stores(bench).v2
-    etcd = bench.etcd(discovery=own.v2_token("2")).says(WAITS)
+    etcd = bench.etcd(discovery=own.v2_token("2")).wait_for_log(WAITS)
     own.etcd.kill()
-    return etcd.says(RETRIES).heard(own.endpoint)
+    return etcd.wait_for_log(RETRIES).heard(own.endpoint)
 
 
 def hangs_up(*_):
@@ -187,14 +189,14 @@ def v2_store_says_nothing_to_a_member_that_registers(bench, stores):
 @scene("discovery_name_unknown", UP_TO_3_6)
 def v2_name_of_the_store_is_unknown(bench, stores):
     url = "http://store.ex.test:2379/v2/keys/t"
-    etcd = bench.with_names(bench.member(discovery=url))
-    return etcd.says(RETRIES).heard("store.ex.test")
+    etcd = bench.start_with_dns(bench.member(discovery=url))
+    return etcd.wait_for_log(RETRIES).heard("store.ex.test")
 
 
 @scene("discovery_certificate_refused", UP_TO_3_6)
 def v2_certificate_is_of_nobody_known(bench, stores):
     etcd = bench.etcd(discovery=stores.with_tls.url("t"))
-    return etcd.says(RETRIES, "unknown authority").heard("unknown authority")
+    return etcd.wait_for_log(RETRIES, "unknown authority").heard("unknown authority")
 
 
 @scene("discovery_not_a_service", UP_TO_3_6)

@@ -35,7 +35,7 @@ def v3_size_is_zero(bench, stores):
 @scene("discovery_full", FROM_3_6)
 def v3_one_more_than_the_size(bench, stores):
     flags = told(stores.v3, stores.v3.v3_token("1"))
-    bench.etcd("a", **flags).says(READY)
+    bench.etcd("a", **flags).wait_for_log(READY)
     return bench.etcd("b", **flags).ends().heard()
 
 
@@ -60,29 +60,31 @@ def v3_store_does_not_answer(bench, stores):
     port = free_port()
     url = f"http://127.0.0.1:{port}"
     flags = {"discovery_token": "t", "discovery_endpoints": url, **QUICK}
-    return bench.etcd(**flags).says(RETRIES).heard(f"127.0.0.1:{port}")
+    return bench.etcd(**flags).wait_for_log(RETRIES).heard(f"127.0.0.1:{port}")
 
 
 # Only gRPC itself warns then; etcd's own words stay "waiting for peers".
 @scene("discovery_unreachable", FROM_3_6)
 def v3_store_dies_while_a_member_waits(bench, stores):
     own = Stores(bench).v3
-    etcd = bench.etcd(**told(own, own.v3_token("2"))).says(WAITS)
+    etcd = bench.etcd(**told(own, own.v3_token("2"))).wait_for_log(WAITS)
     own.etcd.kill()
-    return etcd.says("connection refused").heard(own.endpoint.removeprefix("http://"))
+    return etcd.wait_for_log("connection refused").heard(
+        own.endpoint.removeprefix("http://")
+    )
 
 
 @scene("discovery_name_unknown", FROM_3_6)
 def v3_name_of_the_store_is_unknown(bench, stores):
     url = "http://store.ex.test:2379"
     flags = {"discovery_token": "t", "discovery_endpoints": url, **QUICK}
-    etcd = bench.with_names(bench.member(**flags))
-    return etcd.says(RETRIES, "no such host").heard("store.ex.test")
+    etcd = bench.start_with_dns(bench.member(**flags))
+    return etcd.wait_for_log(RETRIES, "no such host").heard("store.ex.test")
 
 
 @scene("discovery_waiting", FROM_3_6)
 def v3_one_of_three_waits(bench, stores):
-    etcd = bench.etcd(**told(stores.v3, stores.v3.v3_token("3"))).says(WAITS)
+    etcd = bench.etcd(**told(stores.v3, stores.v3.v3_token("3"))).wait_for_log(WAITS)
     return etcd.heard("1 of 3")
 
 
@@ -103,13 +105,13 @@ def v3_password_is_wrong(bench, stores):
 def v3_user_may_not_read_there(bench, stores):
     login = {"discovery_user": "guest", "discovery_password": "correct", **PATIENT}
     etcd = bench.etcd(**told(stores.with_login, "t", **login))
-    return etcd.says("permission denied").heard()
+    return etcd.wait_for_log("permission denied").heard()
 
 
 @scene("discovery_login_refused", FROM_3_6)
 def v3_store_wants_a_login(bench, stores):
     etcd = bench.etcd(**told(stores.with_login, "t"))
-    return etcd.says("user name is empty").heard()
+    return etcd.wait_for_log("user name is empty").heard()
 
 
 @scene("discovery_certificate_refused", FROM_3_6)
@@ -117,14 +119,18 @@ def v3_certificate_is_of_nobody_known(bench, stores):
     with_tls = {"discovery_insecure_transport": "false", **QUICK}
     flags = told(stores.with_tls, "t", **with_tls)
     words = "unknown authority"
-    return bench.etcd(**flags).says(RETRIES, words).heard(words)
+    return bench.etcd(**flags).wait_for_log(RETRIES, words).heard(words)
 
 
 @scene("discovery_wants_tls", FROM_3_6)
 def v3_store_speaks_tls_and_the_member_does_not(bench, stores):
     flags = told(stores.with_tls, "t", **QUICK)
     flags["discovery_endpoints"] = flags["discovery_endpoints"].replace("https", "http")
-    return bench.etcd(**flags).says(RETRIES, "error reading server preface").heard()
+    return (
+        bench.etcd(**flags)
+        .wait_for_log(RETRIES, "error reading server preface")
+        .heard()
+    )
 
 
 # The same, when the store closes before it has read all that the member sent.
@@ -132,7 +138,7 @@ def v3_store_speaks_tls_and_the_member_does_not(bench, stores):
 def v3_store_resets_who_does_not_speak_tls(bench, stores):
     url = f"http://{serve_resets(bench.stack)}"
     flags = {"discovery_token": "t", "discovery_endpoints": url, **QUICK}
-    return bench.etcd(**flags).says(RETRIES, "connection reset by peer").heard()
+    return bench.etcd(**flags).wait_for_log(RETRIES, "connection reset by peer").heard()
 
 
 @scene("flag_unknown", UP_TO_3_5)
@@ -145,7 +151,7 @@ def v3_discovery_of_an_etcd_that_has_none(bench, stores):
 def v3_token_as_a_variable_that_is_ignored(bench, stores):
     flags = bench.static()
     variables = {"ETCD_DISCOVERY_TOKEN": "t"}
-    etcd = bench.start(flags, environment=variables).says(READY)
+    etcd = bench.start(flags, environment=variables).wait_for_log(READY)
     return etcd.heard("ETCD_DISCOVERY_TOKEN")
 
 

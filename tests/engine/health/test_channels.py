@@ -64,4 +64,4 @@ def test_an_open_channel_follows_authentication_being_enabled(build, pool):
     assert not pool.probe(endpoint, PATIENCE, root, None).wants_login
     turn_login_on(site.spec.members[0])
     report = pool.probe(endpoint, PATIENCE, root, None)
-    assert (report.serves, report.is_let_in, len(pool)) == (True, True, 1)
+    assert (report.serves, report.is_authenticated, len(pool)) == (True, True, 1)

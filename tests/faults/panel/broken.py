@@ -91,7 +91,7 @@ class Breakable(Driven):
     def break_at(self, place: str) -> None:
         (self.folder / place).touch()
 
-    def broken_at(self, place: str) -> None:
+    def await_failpoint(self, place: str) -> None:
         until(lambda: not (self.folder / place).exists(), SOON)
 
     def hold_at(self, place: str, operation: str) -> int:
@@ -156,7 +156,7 @@ class Breakable(Driven):
             return [child for child in parent.children() if alive(child.pid)]
         return []
 
-    def worker_is_whole(self, but: int = 0) -> bool:
+    def is_worker_ready(self, but: int = 0) -> bool:
         """Whether the panel has a worker with all of its pool, and not that one."""
         is_other = self.panel.pids().get("worker") not in {None, but}
         return is_other and len(self.pool()) == 2
@@ -218,11 +218,11 @@ class Breakable(Driven):
         steps = self.rows.steps(operation)
         return max(step["attempts"] for step in steps if step["kind"] == kind)
 
-    def check_kept(self, operation: str, place: str) -> None:
+    def assert_not_taken_over(self, operation: str, place: str) -> None:
         """Who held it there went on with it."""
         assert self.begun(operation, place) == 1, "nobody took it over"
 
-    def check_once(self, operation: str, name: str, size: int) -> None:
+    def assert_ran_once(self, operation: str, name: str, size: int) -> None:
         """It succeeded, nothing was made twice, and its log is whole."""
         row = self.rows.operation(operation)
         assert (row["state"], row["owner"]) == ("succeeded", ""), row

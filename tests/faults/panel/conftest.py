@@ -48,7 +48,7 @@ def production(_production):
 
 
 def _whole(panel):
-    until(panel.worker_is_whole, SOON)
+    until(panel.is_worker_ready, SOON)
     yield panel
     panel.heal()
 

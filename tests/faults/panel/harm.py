@@ -38,7 +38,7 @@ def frozen_in_peace(panel: Breakable, *pids: int) -> Iterator[None]:
     def is_free() -> bool:
         tell(pids, signal.SIGSTOP)
         until(lambda: all(stands_still(pid) for pid in pids))
-        if panel.rows.nobody_writes():
+        if panel.rows.has_no_open_transaction():
             return True
         tell(pids, signal.SIGCONT)
         return False

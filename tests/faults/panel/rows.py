@@ -34,7 +34,7 @@ class Rows:
             return sqlite3.connect(f"file:{path}?mode=ro", uri=True, timeout=60)
         return psycopg.connect(self.url, autocommit=True)
 
-    def nobody_writes(self) -> bool:
+    def has_no_open_transaction(self) -> bool:
         """Whether no transaction is open just now."""
         if not self.is_sqlite:
             return not self.ask(

@@ -56,7 +56,7 @@ def busy(panel):
 def check_all_done(panel, operations):
     for name, operation in operations.items():
         panel.succeeded(operation)
-        panel.check_once(operation, name, 1)
+        panel.assert_ran_once(operation, name, 1)
     for name in operations:
         panel.remove(name)
 
@@ -89,7 +89,7 @@ def check_gone_on(panel, running, queued):
     panel.let_go(HELD)
     check_all_done(panel, running | queued)
     for operation in running.values():
-        panel.check_kept(operation, HELD)
+        panel.assert_not_taken_over(operation, HELD)
 
 
 @pytest.mark.fault("F20")
@@ -161,14 +161,14 @@ def test_a_broker_that_is_away_for_a_while_has_lost_nothing_that_matters(
 def test_a_message_that_died_with_its_worker_is_not_missed(either, record_property):
     panel = either
     name, operation, worker = eaten(panel)
-    until(lambda: panel.worker_is_whole(but=worker), SOON)
+    until(lambda: panel.is_worker_ready(but=worker), SOON)
     back = time.monotonic()
     until(lambda: panel.rows.operation(operation)["started_at"], SOON)
     seconds = time.monotonic() - back
     record_property("started_after", round(seconds, 1))
     assert seconds < 20
     panel.succeeded(operation)
-    panel.check_once(operation, name, 1)
+    panel.assert_ran_once(operation, name, 1)
     panel.remove(name)
 
 

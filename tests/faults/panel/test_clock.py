@@ -74,8 +74,8 @@ def test_a_clock_that_jumps_takes_nothing_over_and_ends_nothing(
     freed = time.monotonic()
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - freed, 1))
-    panel.check_once(operation, name, 1)
-    panel.check_kept(operation, HELD)
+    panel.assert_ran_once(operation, name, 1)
+    panel.assert_not_taken_over(operation, HELD)
     check_times(panel, operation)
     panel.remove(name)
 

@@ -53,7 +53,7 @@ def test_a_create_goes_on_after_its_database_crashed_and_came_back(
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - back, 1))
     assert before.items() <= panel.etcds(name).items()
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     panel.remove(name)
 
 
@@ -84,7 +84,7 @@ def test_who_lives_while_its_database_crashes_has_not_crashed(panel, server):
     assert gone[1] not in log.read_text()
     panel.let_go(HELD)
     panel.succeeded(operation)
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     panel.remove(name)
 
 
@@ -101,7 +101,7 @@ def test_a_create_survives_a_database_that_crashes_again_and_again(
     until(lambda: ask_healthz(panel)[0] == 200, SOON)
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - began, 1))
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     panel.remove(name)
 
 
@@ -123,9 +123,9 @@ def test_a_database_file_that_is_locked_by_another_is_waited_for(
     panel.succeeded(operation)
     panel.succeeded(second)
     record_property("done_after", round(time.monotonic() - freed, 1))
-    panel.check_once(operation, name, 3)
-    panel.check_once(second, late, 1)
-    panel.check_kept(operation, HELD)
+    panel.assert_ran_once(operation, name, 3)
+    panel.assert_ran_once(second, late, 1)
+    panel.assert_not_taken_over(operation, HELD)
     panel.remove(name)
     panel.remove(late)
 
@@ -154,7 +154,7 @@ def test_while_the_database_is_away_who_asks_is_told_to_come_again(
     operation = panel.begin(name)
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - back, 1))
-    panel.check_once(operation, name, 1)
+    panel.assert_ran_once(operation, name, 1)
     assert members.items() <= panel.etcds().items()
     panel.remove(name)
     panel.remove(running)

@@ -115,7 +115,7 @@ def check_goes_on(panel, name, record_property):
     operation = panel.begin(name)
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - back, 1))
-    panel.check_once(operation, name, 1)
+    panel.assert_ran_once(operation, name, 1)
     assert panel.rows.ask("PRAGMA integrity_check") == [{"integrity_check": "ok"}]
     panel.remove(name)
 
@@ -140,7 +140,7 @@ def test_an_operation_goes_on_when_there_is_space_again(panel, record_property):
     record_property("ended_after", round(time.monotonic() - back, 1))
     record_property("ended", f"{progress['state']} {progress['code']}")
     if progress["state"] == "succeeded":
-        panel.check_once(operation, name, 1)
+        panel.assert_ran_once(operation, name, 1)
         panel.remove(name)
     else:  # the host itself had refused, and said why
         assert (progress["state"], progress["code"]) == ("failed", "disk_full")
@@ -149,12 +149,12 @@ def test_an_operation_goes_on_when_there_is_space_again(panel, record_property):
 
 @pytest.mark.fault("F25")
 def test_the_launcher_starts_a_worker_again_on_a_full_disk(panel, record_property):
-    until(panel.worker_is_whole, SOON)
+    until(panel.is_worker_ready, SOON)
     worker = panel.panel.pids()["worker"]
     with full(panel):
         kill_group_of(worker)
         until(lambda: "worker was killed by SIGKILL" in panel.panel.output)
         NEVER.wait(3)
         assert panel.panel.process.poll() is None, panel.panel.output
-    until(lambda: panel.worker_is_whole(but=worker), SOON)
+    until(lambda: panel.is_worker_ready(but=worker), SOON)
     check_goes_on(panel, unique("w"), record_property)

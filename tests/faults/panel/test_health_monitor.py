@@ -28,7 +28,7 @@ def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
     (killed,) = panel.monitors()
     os.kill(killed, signal.SIGKILL)
     until(lambda: set(panel.monitors()) - {killed}, SOON)
-    until(panel.worker_is_whole, SOON)
+    until(panel.is_worker_ready, SOON)
     others = [child.pid for child in panel.children() if not is_monitor(child)]
     with frozen_in_peace(panel, panel.panel.pids()["worker"], *others):
         await_checks(panel, name)

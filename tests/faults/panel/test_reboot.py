@@ -94,12 +94,12 @@ def test_after_a_reboot_members_are_back_on_their_data_and_operations_end(
     record_property("steady_after", round(time.monotonic() - began, 1))
     assert time.monotonic() - began < STEADY
     assert progress["last_event"] == len(panel.events(operation))
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     assert ids(panel, healthy) == known
     assert key(panel, healthy, "get", "kept") == ["kept", "value"]
     (repair,) = panel.rows.operations_of(healthy, "repair")
     panel.succeeded(repair)
-    panel.check_once(repair, healthy, 3)
+    panel.assert_ran_once(repair, healthy, 3)
     panel.remove(name)
     panel.remove(healthy)
 

@@ -41,7 +41,7 @@ def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
     operations = [panel.begin(name) for name in names]
     for name, operation in zip(names, operations, strict=True):
         panel.succeeded(operation)
-        panel.check_once(operation, name, 1)
+        panel.assert_ran_once(operation, name, 1)
         # It may go from hand to hand, but nobody's is taken away.
         assert panel.rows.operation(operation)["crashes"] == 0
     killed = time.monotonic()
@@ -49,7 +49,7 @@ def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
     (repair,) = brought_back(panel, names[0], 1)
     panel.succeeded(repair)
     record_property("brought_back_after", round(time.monotonic() - killed, 1))
-    panel.check_once(repair, names[0], 1)
+    panel.assert_ran_once(repair, names[0], 1)
     for name in names:
         panel.remove(name)
     panel.end_others()
@@ -65,7 +65,7 @@ def test_without_a_scheduler_operations_end_and_members_come_back(
         operation = panel.begin(name, 3)
         panel.succeeded(operation)
         record_property("created_after", round(time.monotonic() - asked, 1))
-        panel.check_once(operation, name, 3)
+        panel.assert_ran_once(operation, name, 3)
         killed = time.monotonic()
         others = stop_a_member(panel, name)
         (repair,) = brought_back(panel, name, 3)

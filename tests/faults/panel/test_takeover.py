@@ -51,7 +51,7 @@ def on_postgres(_on_postgres):
 def settled(panel):
     """Only its pool takes operations: a substitute, which comes when a first look is
     late and stays for a minute, would be one more who may hold or inherit them."""
-    until(lambda: panel.worker_is_whole() and not panel.substitutes(), SOON)
+    until(lambda: panel.is_worker_ready() and not panel.substitutes(), SOON)
     return panel
 
 
@@ -81,7 +81,7 @@ def test_who_was_frozen_beyond_its_lease_does_nothing_more(
         began = time.monotonic()
         panel.succeeded(operation)
         record_property("finished_after", round(time.monotonic() - began, 1))
-        panel.check_once(operation, name, 3)
+        panel.assert_ran_once(operation, name, 3)
         before = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert before[0][0]["fence"] > first
     panel.let_go(place)
@@ -114,10 +114,10 @@ def test_a_second_worker_takes_over_from_one_that_was_killed_with_its_group(
         assert heir in {child.pid for child in panel.pool(alive)}
         panel.let_go(BEFORE)
         panel.succeeded(operation)
-    panel.check_once(operation, name, 1)
+    panel.assert_ran_once(operation, name, 1)
     panel.remove(name)
     panel.end_others()
-    until(panel.worker_is_whole, SOON)
+    until(panel.is_worker_ready, SOON)
 
 
 @pytest.mark.fault("F10")
@@ -131,7 +131,7 @@ def test_who_lives_keeps_its_operation_however_long_a_call_takes(panel):
     assert panel.holder(operation) == holder
     panel.let_go(HELD)
     panel.succeeded(operation)
-    panel.check_kept(operation, HELD)
+    panel.assert_not_taken_over(operation, HELD)
     panel.remove(name)
 
 
@@ -149,5 +149,5 @@ def test_a_file_that_is_locked_for_longer_than_the_lease_makes_nothing_twice(
     freed = time.monotonic()
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - freed, 1))
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     panel.remove(name)

@@ -60,7 +60,7 @@ def test_what_was_committed_but_not_rung_for_is_found(either, record_property):
     status, answer, _ = panel.ask_for(name, key=key, **asked(panel, name))
     assert (status, answer["operation"]) == (202, operation), "the same one"
     panel.succeeded(operation)
-    panel.check_once(operation, name, 1)
+    panel.assert_ran_once(operation, name, 1)
     panel.remove(name)
 
 
@@ -74,7 +74,7 @@ def test_what_was_not_committed_is_not_there_and_can_be_asked_for_again(embedded
     status, answer, _ = panel.ask_for(name, key=key)
     assert status == 202
     panel.succeeded(answer["operation"])
-    panel.check_once(answer["operation"], name, 1)
+    panel.assert_ran_once(answer["operation"], name, 1)
     panel.remove(name)
 
 

@@ -33,7 +33,7 @@ def check_resumed(panel, place, record_property):
     name = unique("k")
     panel.break_at(place)
     operation = panel.begin(name, 3)
-    panel.broken_at(place)
+    panel.await_failpoint(place)
     killed = as_it_was(panel, name, operation)
     check_goes_on(panel, place, killed, record_property)
     return name, operation, killed.etcds
@@ -55,7 +55,7 @@ def check_goes_on(panel, place, killed, record_property):
     name, operation = killed.name, killed.operation
     panel.succeeded(operation)
     record_property("resumed_after", round(time.monotonic() - killed.at, 1))
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     now = panel.etcds(name)
     assert killed.etcds.items() <= now.items(), "a member was started again"
     assert panel.rows.operation(operation)["deadline"] == killed.deadline
@@ -68,14 +68,14 @@ def test_ports_that_were_settled_before_the_kill_are_kept(panel, record_property
     name = unique("p")
     panel.break_at(PORTS)
     operation = panel.begin(name, 3, **chosen)
-    panel.broken_at(PORTS)
+    panel.await_failpoint(PORTS)
     before = lent(panel, name)
     killed = time.monotonic()
     panel.succeeded(operation)
     record_property("resumed_after", round(time.monotonic() - killed, 1))
     assert len(before) == 6
     assert lent(panel, name) == before
-    panel.check_once(operation, name, 3)
+    panel.assert_ran_once(operation, name, 3)
     panel.remove(name)
 
 
@@ -129,7 +129,7 @@ def test_a_worker_that_is_killed_with_its_group_is_started_again(
     panel.succeeded(operation)
     record_property("recovered_after", round(time.monotonic() - killed, 1))
     assert panel.panel.pids()["worker"] != group
-    panel.check_once(operation, name, 1)
+    panel.assert_ran_once(operation, name, 1)
     panel.remove(name)
 
 
@@ -160,7 +160,7 @@ def test_a_worker_that_is_asked_to_end_fails_nothing(panel, record_property):
     names = [unique(f"t{number}") for number in range(3)]
     panel.break_at(HELD)
     operations = [panel.begin(name) for name in names]
-    panel.broken_at(HELD)
+    panel.await_failpoint(HELD)
     old = panel.panel.pids()["worker"]
     pool = panel.pool()
     asked = time.monotonic()
@@ -168,13 +168,13 @@ def test_a_worker_that_is_asked_to_end_fails_nothing(panel, record_property):
     panel.let_go(HELD)
     for operation in operations:
         panel.succeeded(operation)
-    until(lambda: panel.worker_is_whole(but=old), SOON)
+    until(lambda: panel.is_worker_ready(but=old), SOON)
     seconds = time.monotonic() - asked
     record_property("replaced_after", round(seconds, 1))
     until(lambda: not any(alive(child.pid) for child in pool))
     for name, operation in zip(names, operations, strict=True):
-        panel.check_once(operation, name, 1)
-        panel.check_kept(operation, HELD)
+        panel.assert_ran_once(operation, name, 1)
+        panel.assert_not_taken_over(operation, HELD)
         panel.remove(name)
 
 
