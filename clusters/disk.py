@@ -16,28 +16,28 @@ from clusters.core.text import NOTHING, quote, say
 
 
 @contextmanager
-def refusals_told(root: Path) -> Iterator[None]:
+def translate_os_errors(root: Path) -> Iterator[None]:
     """Turn what the operating system refuses into a sentence with a code."""
     try:
         yield
     except OSError as error:
         place = str(error.filename or root)
         why = error.strerror or str(error)
-        code, advice = _CURES.get(error.errno or 0, ("host_refused", NOTHING))
+        code, advice = _ERRNO_ADVICE.get(error.errno or 0, ("host_refused", NOTHING))
         raise BackendError(
             say("{path}: {why}.", path=place, why=quote(why)), code=code, advice=advice
         ) from error
 
 
-_FREE_SPACE = say("Free up space on the disk with the panel's data folder.")
-_ALLOW = say("Give the panel's user write permission for this folder.")
-_CURES = {
-    errno.ENOSPC: ("disk_full", _FREE_SPACE),
-    errno.EDQUOT: ("disk_full", _FREE_SPACE),
-    errno.EACCES: ("root_not_writable", _ALLOW),
-    errno.EPERM: ("root_not_writable", _ALLOW),
-    errno.EROFS: ("root_not_writable", _ALLOW),
-    errno.ENOTDIR: ("root_not_writable", _ALLOW),
+_FREE_SPACE_ADVICE = say("Free up space on the disk with the panel's data folder.")
+_PERMISSION_ADVICE = say("Give the panel's user write permission for this folder.")
+_ERRNO_ADVICE = {
+    errno.ENOSPC: ("disk_full", _FREE_SPACE_ADVICE),
+    errno.EDQUOT: ("disk_full", _FREE_SPACE_ADVICE),
+    errno.EACCES: ("root_not_writable", _PERMISSION_ADVICE),
+    errno.EPERM: ("root_not_writable", _PERMISSION_ADVICE),
+    errno.EROFS: ("root_not_writable", _PERMISSION_ADVICE),
+    errno.ENOTDIR: ("root_not_writable", _PERMISSION_ADVICE),
 }
 
 
@@ -74,7 +74,7 @@ def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None
         raise
 
 
-def write_back(file: int, start: int, end: int) -> None:
+def start_writeback(file: int, start: int, end: int) -> None:
     """Let the disk begin with a part of a large file, so that its end has less to wait
     for. That it is safe is known after fsync, as ever."""
     if sys.platform == "linux":

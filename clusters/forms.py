@@ -16,11 +16,11 @@ from clusters.core.quantities import duration_error, format_size, parse_duration
 from clusters.core.request_fields import FieldKind, RequestField
 from clusters.core.text import Text
 from clusters.queries.texts import translate
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 _SEPARATORS = re.compile(r"[\s,;]+")
 _RANGE = re.compile(r"(\d{1,5})-(\d{1,5})")
-_MOST_PORTS = 64
+_MAX_PORTS = 64
 # Of the create forms only: REST and the command line keep etcd's defaults.
 PRESELECTED_OPTIONS = {
     "auto_compaction_mode": "periodic",
@@ -68,25 +68,23 @@ class PortList(forms.CharField):
     def clean(self, value: Any) -> tuple[int, ...]:
         written = super().clean(value)
         words = [word for word in _SEPARATORS.split(written) if word]
-        ports = tuple(port for word in words for port in _ports(word))
-        if len(ports) > _MOST_PORTS:
-            raise forms.ValidationError(_not_ports(written))
+        ports = tuple(port for word in words for port in _parse_ports(word))
+        if len(ports) > _MAX_PORTS:
+            raise forms.ValidationError(_invalid_port_message(written))
         return ports
 
 
-def _ports(word: str) -> Iterator[int]:
+def _parse_ports(word: str) -> Iterator[int]:
     span = _RANGE.fullmatch(word)
     if span:
-        yield from range(
-            int(span[1]), min(int(span[2]), int(span[1]) + _MOST_PORTS) + 1
-        )
+        yield from range(int(span[1]), min(int(span[2]), int(span[1]) + _MAX_PORTS) + 1)
     elif word.isascii() and word.isdigit():
         yield int(word[:9])
     else:
-        raise forms.ValidationError(_not_ports(word))
+        raise forms.ValidationError(_invalid_port_message(word))
 
 
-def _not_ports(word: str) -> str:
+def _invalid_port_message(word: str) -> str:
     text = _(
         "“{word}” is not a port. Write them as 23791, 23792, 23793 or 23791-23793."
     )
@@ -102,7 +100,7 @@ class OptionField(forms.CharField):
         if option.unit == "bytes":
             self.bounds = f"{format_size(option.low)} … {format_size(option.high)}"
         elif option.kind == OptionKind.INTEGER:
-            self.unit = word(option.unit)
+            self.unit = translate_code(option.unit)
             self.bounds = f"{option.low:,} … {option.high:,}"
 
     def clean(self, value: Any) -> Value:
@@ -168,12 +166,12 @@ _FIELDS: Mapping[FieldKind, type[forms.Field]] = {
     FieldKind.ALIASES: AliasList,
     FieldKind.LABELS: LabelList,
 }
-_SEVERAL = (FieldKind.TEXTS, FieldKind.NUMBERS)
+_LIST_KINDS = (FieldKind.TEXTS, FieldKind.NUMBERS)
 
 
 def request_field(row: RequestField) -> forms.Field:
     """The field of one thing that can be said; whether it must be is for the desk."""
-    given: dict[str, Any] = {"label": _later(row.label), "required": False}
+    given: dict[str, Any] = {"label": _lazy_translate(row.label), "required": False}
     if row.kind not in {FieldKind.NUMBER, FieldKind.FLAG}:
         given["max_length"] = row.max_length
     return _FIELDS[row.kind](**given, help_text=_help(row))
@@ -187,27 +185,28 @@ def request_fields(
 
 def _help(row: RequestField) -> Any:
     """With how several values are written in one line."""
-    if row.kind in _SEVERAL:
+    if row.kind in _LIST_KINDS:
         return _with_commas(row.help)
     if row.kind == FieldKind.ALIASES:
         return _as_pairs(row.help)
     if row.kind == FieldKind.LABELS:
         return _as_lines(row.help)
-    return _later(row.help)
+    return _lazy_translate(row.help)
 
 
-def _commas(text: Text) -> str:
+def _add_commas_hint(text: Text) -> str:
     return f"{translate(text)} {gettext('Separated by commas.')}"
 
 
-def _pairs(text: Text) -> str:
+def _add_pairs_hint(text: Text) -> str:
     return f"{translate(text)} {gettext('Written as etcd1=store, etcd2=kv.')}"
 
 
-def _lines(text: Text) -> str:
+def _add_lines_hint(text: Text) -> str:
     return f"{translate(text)} {gettext('One per line: team=payments.')}"
 
 
-_later, _with_commas, _as_pairs, _as_lines = (
-    lazy(words, str) for words in (translate, _commas, _pairs, _lines)
+_lazy_translate, _with_commas, _as_pairs, _as_lines = (
+    lazy(words, str)
+    for words in (translate, _add_commas_hint, _add_pairs_hint, _add_lines_hint)
 )

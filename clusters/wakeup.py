@@ -26,9 +26,11 @@ from redis.retry import Retry
 
 CHANNEL = "etcdpanel:lines"
 TIMEOUT = 1.0
-PAUSE = 1.0  # after a failure nothing is tried for this long
-QUIET = 10.0  # after such a silence the broker is asked whether it is still there
-MOST_WAITING = 1000
+RETRY_SECONDS = 1.0  # after a failure nothing is tried for this long
+PING_AFTER_SECONDS = (
+    10.0  # after such a silence the broker is asked whether it is still there
+)
+MAX_PENDING = 1000
 
 # Celery takes both CERT_REQUIRED and required, the client only the latter.
 _CERTIFICATES = re.compile(r"([?&]ssl_cert_reqs=)CERT_(NONE|OPTIONAL|REQUIRED)(?=&|$)")
@@ -36,9 +38,9 @@ _CERTIFICATES = re.compile(r"([?&]ssl_cert_reqs=)CERT_(NONE|OPTIONAL|REQUIRED)(?
 log = logging.getLogger(__name__)
 
 
-def announce(operation_id: str) -> None:
+def notify_new_lines(operation_id: str) -> None:
     """Say that an operation has new lines. Takes no time and never fails."""
-    _announcer.add(operation_id)
+    _publisher.add(operation_id)
 
 
 def broker_url() -> str | None:
@@ -52,7 +54,7 @@ def broker_url() -> str | None:
     return url if url.startswith(("redis://", "rediss://", "unix://")) else None
 
 
-class _Announcer:
+class _Publisher:
     """One thread a process publishes, so that who announces never waits.
 
     A dead broker, or a slow answer for its name, costs only this thread's time.
@@ -67,7 +69,7 @@ class _Announcer:
 
     def add(self, operation_id: str) -> None:
         with self._lock:
-            if len(self._waiting) < MOST_WAITING:
+            if len(self._waiting) < MAX_PENDING:
                 self._waiting[operation_id] = None
             if self._thread is None:
                 self._start()
@@ -94,7 +96,7 @@ class _Announcer:
                 self._publish(waiting)
             except (RedisError, OSError, ValueError) as error:
                 log.debug("The broker did not take %s: %s", waiting, error)
-                pause.wait(PAUSE)
+                pause.wait(RETRY_SECONDS)
 
     def _publish(self, operation_ids: tuple[str, ...]) -> None:
         if self._client is None:
@@ -111,19 +113,19 @@ class _Announcer:
             self._client.publish(CHANNEL, operation_id)
 
 
-_announcer = _Announcer()
+_publisher = _Publisher()
 
 
-def _begin_anew() -> None:
+def _reset_after_fork() -> None:
     """Without the thread, the lock and the connection of a parent process."""
-    global _announcer  # noqa: PLW0603 (a forked child has its own)
-    _announcer = _Announcer()
+    global _publisher  # noqa: PLW0603 (a forked child has its own)
+    _publisher = _Publisher()
 
 
-os.register_at_fork(after_in_child=_begin_anew)
+os.register_at_fork(after_in_child=_reset_after_fork)
 
 
-class Watch:
+class Subscription:
     """One stream's ear. A ring between two waits is not lost."""
 
     def __init__(self) -> None:
@@ -152,15 +154,15 @@ class Listener:
     """
 
     def __init__(self) -> None:
-        self._subscriptions: dict[str, set[Watch]] = {}
+        self._subscriptions: dict[str, set[Subscription]] = {}
         self._task: asyncio.Task[None] | None = None
         self.is_connected = False
 
     @contextmanager
-    def subscribe(self, operation_id: str) -> Iterator[Watch]:
+    def subscribe(self, operation_id: str) -> Iterator[Subscription]:
         """Hear of an operation while the context lasts."""
         self._listen()
-        watch = Watch()
+        watch = Subscription()
         self._subscriptions.setdefault(operation_id, set()).add(watch)
         try:
             yield watch
@@ -188,7 +190,7 @@ class Listener:
             finally:
                 self.is_connected = False
                 self._notify(*self._subscriptions)
-            await asyncio.sleep(PAUSE)
+            await asyncio.sleep(RETRY_SECONDS)
 
     async def _receive(self, url: str) -> None:
         client = AsyncRedis.from_url(
@@ -208,10 +210,10 @@ class Listener:
 
     async def _next(self, ear: PubSub) -> dict[str, Any]:
         """The next message; an error when even a question is not answered."""
-        message = await ear.get_message(timeout=QUIET)
+        message = await ear.get_message(timeout=PING_AFTER_SECONDS)
         if message is None:
             await ear.ping()
-            message = await ear.get_message(timeout=QUIET)
+            message = await ear.get_message(timeout=PING_AFTER_SECONDS)
         if message is None:
             raise Lost("no answer")
         return dict(message)

@@ -10,11 +10,11 @@ from django.urls import reverse
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from etcdpanel import settings
-from etcdpanel.bounds import BoundedBodies
-from etcdpanel.handler import Django
-from etcdpanel.optional import load
-from etcdpanel.streaming import StreamedBodies
-from etcdpanel.up.gate import pass_through
+from etcdpanel.bounds import BodyLimitMiddleware
+from etcdpanel.handler import SyncASGIHandler
+from etcdpanel.optional import import_without
+from etcdpanel.streaming import StreamedBodyMiddleware
+from etcdpanel.up.gate import wait_for_gate
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
 
@@ -22,16 +22,20 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
 # would look for some again and again.
 gc.disable()
 django.setup()
-load("rest_framework.compat", without=("django.contrib.postgres.fields", "requests"))
+import_without(
+    "rest_framework.compat", without=("django.contrib.postgres.fields", "requests")
+)
 import_module(settings.ROOT_URLCONF)
-pass_through()
+wait_for_gate()
 
 # Django's types are looser than uvicorn's for the same protocol.
-django_application: Any = Django()
-most = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
-bounded: Any = BoundedBodies(django_application, most)
-uploads = (reverse("api:snapshots"), reverse("snapshot_upload"))
-streamed: Any = StreamedBodies(django_application, bounded, uploads, most)
+django_application: Any = SyncASGIHandler()
+max_body_bytes = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
+bounded: Any = BodyLimitMiddleware(django_application, max_body_bytes)
+upload_paths = (reverse("api:snapshots"), reverse("snapshot_upload"))
+streamed: Any = StreamedBodyMiddleware(
+    django_application, bounded, upload_paths, max_body_bytes
+)
 
 application = (
     # Only a listed proxy may say what the client's address and scheme are.

@@ -13,7 +13,7 @@ Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
 App = Callable[[dict[str, Any], Receive, Send], Awaitable[None]]
 
-PROBLEM = {
+TOO_LARGE_PROBLEM = {
     "type": "urn:etcdpanel:problem:body_too_large",
     "title": "Request Entity Too Large",
     "status": 413,
@@ -25,11 +25,11 @@ PROBLEM = {
 }
 
 
-class TooLargeError(Exception):
+class BodyTooLargeError(Exception):
     """More came than was allowed."""
 
 
-class BoundedBodies:
+class BodyLimitMiddleware:
     """Lets a request through as long as its body stays within the limit."""
 
     def __init__(self, app: App, limit: int) -> None:
@@ -42,13 +42,13 @@ class BoundedBodies:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        if _told(scope) > self.limit:
-            await _refuse(scope, send)
+        if _content_length(scope) > self.limit:
+            await _send_too_large(scope, send)
             return
         try:
             await self.app(scope, self._limit_receive(receive), send)
-        except TooLargeError:
-            await _refuse(scope, send)
+        except BodyTooLargeError:
+            await _send_too_large(scope, send)
 
     def _limit_receive(self, receive: Receive) -> Receive:
         came = 0
@@ -58,25 +58,25 @@ class BoundedBodies:
             message = await receive()
             came += len(message.get("body", b""))
             if came > self.limit:
-                raise TooLargeError
+                raise BodyTooLargeError
             return message
 
         return counted
 
 
-def _told(scope: dict[str, Any]) -> int:
+def _content_length(scope: dict[str, Any]) -> int:
     """What the client says its body's length is; the server has seen to its form."""
     lengths = [value for name, value in scope["headers"] if name == b"content-length"]
     return max((int(each) for each in lengths), default=0)
 
 
-async def _refuse(scope: dict[str, Any], send: Send) -> None:
+async def _send_too_large(scope: dict[str, Any], send: Send) -> None:
     """In the words of REST, but for browsers: they would offer those as a download."""
-    content, kind = json.dumps(PROBLEM).encode(), b"application/problem+json"
+    content, kind = json.dumps(TOO_LARGE_PROBLEM).encode(), b"application/problem+json"
     if any(
         name == b"accept" and b"text/html" in said for name, said in scope["headers"]
     ):
-        content, kind = str(PROBLEM["detail"]).encode(), b"text/plain"
+        content, kind = str(TOO_LARGE_PROBLEM["detail"]).encode(), b"text/plain"
     headers = [
         (b"content-type", kind),
         (b"content-length", str(len(content)).encode()),

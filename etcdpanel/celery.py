@@ -24,7 +24,7 @@ def keep_django_logging(**_: Any) -> None:
 
 
 @task_prerun.connect(weak=False)
-def show_pulse(**_: Any) -> None:
+def touch_heartbeat(**_: Any) -> None:
     """Show that this worker takes messages, or does without while there is no broker.
 
     A worker may answer pings while it consumes nothing after its broker came

@@ -9,26 +9,28 @@ import sys
 from pathlib import Path
 
 from etcdpanel import __version__
-from etcdpanel.installation import LAUNCHER
-from etcdpanel.pipes import outlive_readers
+from etcdpanel.installation import LAUNCHER_COMMANDS
+from etcdpanel.pipes import ignore_broken_pipes
 
-HELP: tuple[list[str], ...] = ([], ["help"], ["--help"], ["-h"])
+HELP_ARGUMENTS: tuple[list[str], ...] = ([], ["help"], ["--help"], ["-h"])
 
 
 def main() -> int:
-    outlive_readers()
+    ignore_broken_pipes()
     program, *words = sys.argv
     # `help run` is `run --help`.
-    if words[:1] == ["help"] and hyphened(words[1:2]) in LAUNCHER:
+    if words[:1] == ["help"] and hyphenate(words[1:2]) in LAUNCHER_COMMANDS:
         words = [words[1], "--help"]
-    if hyphened(words[:1]) in LAUNCHER:
+    if hyphenate(words[:1]) in LAUNCHER_COMMANDS:
         from etcdpanel.up.__main__ import main as launch
 
         return launch(words)
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     name = "manage.py" if Path(program).name == "manage.py" else "etcdpanel"
     # A shell that completes words asks Django, which knows them all.
-    if "DJANGO_AUTO_COMPLETE" not in os.environ and (told := overview(name, words)):
+    if "DJANGO_AUTO_COMPLETE" not in os.environ and (
+        told := get_help_or_version(name, words)
+    ):
         sys.stdout.write(told)
         return 0
     from etcdpanel.utility import execute
@@ -36,16 +38,16 @@ def main() -> int:
     return execute([name, *words])
 
 
-def hyphened(words: list[str]) -> str:
+def hyphenate(words: list[str]) -> str:
     return "".join(words).replace("_", "-")
 
 
-def overview(name: str, words: list[str]) -> str:
+def get_help_or_version(name: str, words: list[str]) -> str:
     """What is answered without Django, if it is that; so it works with any setting."""
-    if words in HELP:
-        from etcdpanel.overview import text
+    if words in HELP_ARGUMENTS:
+        from etcdpanel.overview import render_help
 
-        return text(name)
+        return render_help(name)
     # `manage.py --version` is Django's version, as ever.
     if words == ["--version"] and name == "etcdpanel":
         from importlib.metadata import version

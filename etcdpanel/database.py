@@ -4,7 +4,7 @@ import environ  # type: ignore[import-untyped]  # ships no types
 
 from etcdpanel import env
 
-FROZEN_SESSIONS = "-c idle_in_transaction_session_timeout=30s"
+IDLE_TRANSACTION_OPTION = "-c idle_in_transaction_session_timeout=30s"
 
 
 def from_url(url: str) -> dict[str, object]:
@@ -19,11 +19,16 @@ def from_url(url: str) -> dict[str, object]:
         }
         return {**config, "OPTIONS": options}
     if config["ENGINE"] != "django.db.backends.postgresql":
-        env.refuse("ETCDPANEL_DATABASE_URL must begin with sqlite:/// or postgres://")
+        env.raise_invalid(
+            "ETCDPANEL_DATABASE_URL must begin with sqlite:/// or postgres://"
+        )
     # A worker that is frozen in the middle of a write keeps rows from others: its
     # session is ended, which gives them back; when it thaws, its lease is lost.
     given = config.get("OPTIONS")
-    options = {"options": FROZEN_SESSIONS, **(given if isinstance(given, dict) else {})}
+    options = {
+        "options": IDLE_TRANSACTION_OPTION,
+        **(given if isinstance(given, dict) else {}),
+    }
     # Each ASGI request has a thread of its own, so a kept connection would never
     # be found again. One that outlived a restart of the database is replaced.
     return {

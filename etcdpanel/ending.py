@@ -15,42 +15,42 @@ from celery.signals import task_postrun, task_prerun, worker_process_init
 from clusters.engine import shutdown
 from etcdpanel.celery import app
 
-_LOOK_EVERY = 0.05
+_POLL_SECONDS = 0.05
 _NEVER = threading.Event()
 
 # One byte says that the worker ends, and one for each child that it is at work.
-_page = mmap.mmap(-1, mmap.PAGESIZE)
-_ENDS = 0
+_shared_state = mmap.mmap(-1, mmap.PAGESIZE)
+_SHUTDOWN_FLAG = 0
 
 
 class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run time
     """Waits for its children for as long as they work, and for a time at most."""
 
     def wait_for_soft_shutdown(self) -> None:
-        _page[_ENDS] = True
+        _shared_state[_SHUTDOWN_FLAG] = True
         give_up = time.monotonic() + app.conf.worker_soft_shutdown_timeout
-        while any(_page[_ENDS + 1 :]) and time.monotonic() < give_up:
-            _NEVER.wait(_LOOK_EVERY)
+        while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < give_up:
+            _NEVER.wait(_POLL_SECONDS)
 
 
-def _mark(*, at_work: bool) -> None:
+def _set_busy(*, at_work: bool) -> None:
     index = getattr(current_process(), "index", None)
     if index is not None:  # a child of the pool
-        _page[_ENDS + 1 + index] = at_work
+        _shared_state[_SHUTDOWN_FLAG + 1 + index] = at_work
 
 
 @worker_process_init.connect(weak=False)
-def _begin(**_: Any) -> None:
+def _init_child(**_: Any) -> None:
     """In each child; one that took a killed one's place is not at work yet."""
-    _mark(at_work=False)
-    shutdown.ask(lambda: bool(_page[_ENDS]))
+    _set_busy(at_work=False)
+    shutdown.set_stop_check(lambda: bool(_shared_state[_SHUTDOWN_FLAG]))
 
 
 @task_prerun.connect(weak=False)
 def _begin_task(**_: Any) -> None:
-    _mark(at_work=True)
+    _set_busy(at_work=True)
 
 
 @task_postrun.connect(weak=False)
 def _end_task(**_: Any) -> None:
-    _mark(at_work=False)
+    _set_busy(at_work=False)

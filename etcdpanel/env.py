@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NoReturn
 
 
-def refuse(message: str) -> NoReturn:
+def raise_invalid(message: str) -> NoReturn:
     """Stop with a sentence that names the variable and what it may hold."""
     from django.core.exceptions import ImproperlyConfigured
 
@@ -30,14 +30,16 @@ def address(name: str, *, default: str) -> str:
     """Where something is fetched from. Here an empty variable means: from nowhere."""
     value = os.environ.get(name, default).strip().rstrip("/")
     if value and re.fullmatch(r"https?://[^\s/?#]+(/[^\s?#]*)?", value) is None:
-        refuse(f"{name} must be an address with http:// or https://, not {value!r}")
+        raise_invalid(
+            f"{name} must be an address with http:// or https://, not {value!r}"
+        )
     return value
 
 
 def boolean(name: str, *, default: bool) -> bool:
     value = text(name, default=str(default))
     if value not in {"True", "False"}:
-        refuse(f"{name} must be True or False, not {value!r}")
+        raise_invalid(f"{name} must be True or False, not {value!r}")
     return value == "True"
 
 
@@ -45,14 +47,14 @@ def integer(name: str, *, default: int, least: int, most: int) -> int:
     value = text(name, default=str(default))
     number = int(value) if value.isascii() and value.isdigit() else None
     if number is None or not least <= number <= most:
-        refuse(f"{name} must be a number from {least} to {most}, not {value!r}")
+        raise_invalid(f"{name} must be a number from {least} to {most}, not {value!r}")
     return number
 
 
 def choice(name: str, *, default: str, among: tuple[str, ...]) -> str:
     value = text(name, default=default)
     if value not in among:
-        refuse(f"{name} must be one of {', '.join(among)}, not {value!r}")
+        raise_invalid(f"{name} must be one of {', '.join(among)}, not {value!r}")
     return value
 
 
@@ -70,7 +72,7 @@ def folders(name: str) -> list[Path]:
     parts = [part for part in text(name).split(os.pathsep) if part]
     missing = [part for part in parts if not Path(part).expanduser().is_dir()]
     if missing:
-        refuse(f"{name} names a folder that does not exist: {missing[0]}")
+        raise_invalid(f"{name} names a folder that does not exist: {missing[0]}")
     return [Path(part).expanduser().absolute() for part in parts]
 
 
@@ -80,11 +82,11 @@ def secret(name: str, *, default: str = "") -> str:
     if not path:
         return text(name, default=default)
     if is_set(name):
-        refuse(f"{name} and {name}_FILE are both set: keep one of them")
+        raise_invalid(f"{name} and {name}_FILE are both set: keep one of them")
     try:
         value = Path(path).read_text(encoding="utf-8").strip()
     except OSError as error:
-        refuse(f"{name}_FILE cannot be read: {error}")
+        raise_invalid(f"{name}_FILE cannot be read: {error}")
     if not value:
-        refuse(f"{name}_FILE is empty: {path}")
+        raise_invalid(f"{name}_FILE is empty: {path}")
     return value

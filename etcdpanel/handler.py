@@ -8,7 +8,7 @@ from django.core.handlers.asgi import ASGIHandler
 from etcdpanel.streaming import StreamedRequest
 
 
-class Django(ASGIHandler):
+class SyncASGIHandler(ASGIHandler):
     """Django, with each request in one thread, and bodies that views read themselves.
 
     No view here is async. Django would still pass every request from a thread to the

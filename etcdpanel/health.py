@@ -9,7 +9,7 @@ from django.http import HttpRequest, JsonResponse
 from etcdpanel import home
 
 # Below that hardly a row and hardly a line of a log can be written.
-LEAST_DISK = 1024 * 1024
+MIN_FREE_BYTES = 1024 * 1024
 
 
 @login_not_required
@@ -28,6 +28,6 @@ def healthz(_request: HttpRequest) -> JsonResponse:
 def _disk_is_full() -> bool:
     """Where the home is; on PostgreSQL a web process may do without one."""
     try:
-        return shutil.disk_usage(home.from_environment().path).free < LEAST_DISK
+        return shutil.disk_usage(home.from_environment().path).free < MIN_FREE_BYTES
     except OSError:
         return False

@@ -68,7 +68,9 @@ class Home:
             for folder in (self.run, self.logs, self.broker, self.static):
                 folder.mkdir(mode=0o700, exist_ok=True)
         except OSError as error:
-            env.refuse(f"ETCDPANEL_HOME={self.path} cannot be used: {error.strerror}")
+            env.raise_invalid(
+                f"ETCDPANEL_HOME={self.path} cannot be used: {error.strerror}"
+            )
 
 
 def from_environment() -> Home:
@@ -88,7 +90,7 @@ def write_private(path: Path, content: str) -> None:
         draft.unlink(missing_ok=True)
 
 
-def kept_secret(path: Path) -> str:
+def get_or_create_secret(path: Path) -> str:
     """The secret of this file, made at first use.
 
     Web, worker and beat may ask at the same moment: a link, unlike a rename,

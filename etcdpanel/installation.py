@@ -13,7 +13,7 @@ ROOT = PACKAGE.parent
 IS_PACKAGE = (PACKAGE / "templates").is_dir()
 TEMPLATES = (PACKAGE if IS_PACKAGE else ROOT) / "templates"
 
-LAUNCHER = ("run", "demo", "stop", "demo-clean")
+LAUNCHER_COMMANDS = ("run", "demo", "stop", "demo-clean")
 
 
 def default_home() -> Path:
@@ -28,10 +28,10 @@ def default_home() -> Path:
     return data / "etcdpanel"
 
 
-def typed(command: str) -> str:
+def format_invocation(command: str) -> str:
     """What a person types here to run that command."""
     if IS_PACKAGE:
         return f"etcdpanel {command}"
-    if command in LAUNCHER:
+    if command in LAUNCHER_COMMANDS:
         return f"make {command}"
     return f".venv/bin/python manage.py {command}"

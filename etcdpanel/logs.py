@@ -3,10 +3,10 @@
 from typing import Any
 
 # Four lines for each sweep, every five seconds.
-TALKATIVE = ("celery.beat", "celery.app.trace", "celery.worker.strategy")
+NOISY_LOGGERS = ("celery.beat", "celery.app.trace", "celery.worker.strategy")
 
 
-def configuration(level: str) -> dict[str, Any]:
+def build_config(level: str) -> dict[str, Any]:
     quieter = {"level": "WARNING" if level == "INFO" else level}
     line = "%(asctime)s %(levelname)s %(name)s: %(message)s"
     return {
@@ -22,6 +22,6 @@ def configuration(level: str) -> dict[str, Any]:
             "django": {"handlers": [], "level": level, "propagate": True},
             # Failed logins are logged by etcdpanel/throttling.py, one line each.
             "axes": {"level": "ERROR"},
-            **dict.fromkeys(TALKATIVE, quieter),
+            **dict.fromkeys(NOISY_LOGGERS, quieter),
         },
     }

@@ -20,40 +20,40 @@ from django.db import connection
 from kombu.exceptions import OperationalError
 
 from clusters import tasks
-from etcdpanel.celery import app, show_pulse
+from etcdpanel.celery import app, touch_heartbeat
 from etcdpanel.home import ROOT
 
 log = logging.getLogger(__name__)
 
-LOOK_EVERY = 0.5
+POLL_SECONDS = 0.5
 # For all but operations, which continue at once after a crash.
-LOOK_AROUND_EVERY = 5.0
+SLOW_POLL_SECONDS = 5.0
 # So long whoever is rung for has to come.
-PATIENCE = 10.0
+PICKUP_TIMEOUT_SECONDS = 10.0
 # Its start costs more than its stay.
-SUBSTITUTE_STAYS = 60.0
+FALLBACK_MIN_SECONDS = 60.0
 STOP_SECONDS = 5.0
 
 # A child of the pool that is forked during a look would take SQLite's open files and
 # locks for its own, and read and write past the others.
-_looking = threading.RLock()
+_fork_lock = threading.RLock()
 os.register_at_fork(
-    before=_looking.acquire,
-    after_in_parent=_looking.release,
-    after_in_child=_looking.release,
+    before=_fork_lock.acquire,
+    after_in_parent=_fork_lock.release,
+    after_in_child=_fork_lock.release,
 )
 
 
-class Lookout:
+class WorkPoller:
     """A thread of the worker's main process, from its start to its stop."""
 
     def __init__(self, processes: int) -> None:
         self._processes = processes
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._run, name="lookout", daemon=True)
-        self._fallback = Substitute()
+        self._fallback = FallbackProcess()
         self._overdue_since: float | None = None
-        self._last_slow_poll = -LOOK_AROUND_EVERY
+        self._last_slow_poll = -SLOW_POLL_SECONDS
 
     def start(self) -> None:
         self._thread.start()
@@ -67,37 +67,37 @@ class Lookout:
         self._run_safely(
             self._poll
         )  # before all else: who died may have held an operation
-        self._run_safely(tasks.watch_all)
-        while not self._stop.wait(LOOK_EVERY):
+        self._run_safely(tasks.enqueue_health_checks)
+        while not self._stop.wait(POLL_SECONDS):
             if is_busy(self._processes):
-                show_pulse()
-            if self._fallback.is_running and not broker_answers():
-                show_pulse()
+                touch_heartbeat()
+            if self._fallback.is_running and not is_broker_reachable():
+                touch_heartbeat()
                 continue
-            if self._fallback.age > SUBSTITUTE_STAYS:
+            if self._fallback.age > FALLBACK_MIN_SECONDS:
                 self._fallback.stop()
             self._run_safely(self._poll)
 
     def _poll(self) -> None:
-        tasks.ring_operations()
+        tasks.enqueue_operations()
         now = time.monotonic()
-        if now - self._last_slow_poll >= LOOK_AROUND_EVERY:
+        if now - self._last_slow_poll >= SLOW_POLL_SECONDS:
             self._last_slow_poll = now
             self._slow_poll()
 
     def _slow_poll(self) -> None:
-        tasks.ring_questions()
+        tasks.enqueue_pending_requests()
         if not tasks.is_overdue():
             self._overdue_since = None
         elif self._overdue_since is None:
             self._overdue_since = time.monotonic()
-            tasks.watch_all()
-        elif time.monotonic() - self._overdue_since > PATIENCE:
+            tasks.enqueue_health_checks()
+        elif time.monotonic() - self._overdue_since > PICKUP_TIMEOUT_SECONDS:
             self._fallback.start()
 
     def _run_safely(self, look: Callable[[], None]) -> None:
         try:
-            look_alone(look)
+            run_without_forking(look)
         except DatabaseFault as error:
             log.warning("Could not read the database: %s", error)
         except OperationalError as error:
@@ -105,16 +105,16 @@ class Lookout:
             self._fallback.start()
 
 
-def look_alone(look: Callable[[], None]) -> None:
+def run_without_forking(look: Callable[[], None]) -> None:
     """While no process is forked; afterwards the database is closed."""
-    with _looking:
+    with _fork_lock:
         try:
             look()
         finally:
             connection.close()
 
 
-class Substitute:
+class FallbackProcess:
     """The process that works while nobody hears the bell."""
 
     def __init__(self) -> None:
@@ -154,7 +154,7 @@ def is_busy(processes: int) -> bool:
     return len(state.active_requests) >= processes
 
 
-def broker_answers() -> bool:
+def is_broker_reachable() -> bool:
     try:
         with app.connection_for_write() as wire:
             wire.ensure_connection(max_retries=0, timeout=1)

@@ -7,7 +7,7 @@ import sys
 from importlib import import_module
 
 
-def load(module: str, *, without: tuple[str, ...]) -> None:
+def import_without(module: str, *, without: tuple[str, ...]) -> None:
     """Load it as if these were not installed; they can be imported afterwards."""
     hidden = [name for name in without if name not in sys.modules]
     # Nothing in the place of a module is Python's own way to say that there is none.

@@ -13,8 +13,8 @@ from etcdpanel import __version__
 from etcdpanel.home import from_environment
 from etcdpanel.installation import ROOT
 
-CLUSTERS = ROOT / "clusters"
-COLUMN = 24
+CLUSTERS_DIR = ROOT / "clusters"
+NAME_COLUMN_WIDTH = 24
 
 
 def _(words: str) -> str:
@@ -22,13 +22,13 @@ def _(words: str) -> str:
     return words
 
 
-PANEL = {
+PANEL_COMMANDS = {
     "run": _("Start the panel and print its address. Ctrl-C stops it."),
     "demo": _("Start the panel in the background, with a cluster of three."),
     "stop": _("Stop the panel. Members keep running."),
     "demo-clean": _("Delete the cluster of the demo, then stop the panel."),
 }
-USERS = {
+USER_COMMANDS = {
     "createsuperuser": _("Add a user with the Admin role."),
     "changepassword": _("Set a user's password."),
 }
@@ -49,25 +49,25 @@ SUBJECTS = {
     },
     _("Clusters"): {"cluster", "clusters", "credentials"},
 }
-ORDER = (
+SUBJECT_ORDER = (
     *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups"),
     *("Hosts and operations", "Discovery", "Users"),
 )
 
 
-def text(program: str) -> str:
+def render_help(program: str) -> str:
     """The whole page."""
-    translate = translator()
+    translate = get_translator()
     lines = [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
         "",
         f"  {program} {translate(_('COMMAND [OPTIONS]'))}",
         f"  {program} {translate(_('COMMAND --help'))}",
     ]
-    for subject, commands in by_subject().items():
+    for subject, commands in group_by_subject().items():
         lines += ["", translate(subject)]
         lines += [
-            f"  {name:<{COLUMN}}{translate(summary)}"
+            f"  {name:<{NAME_COLUMN_WIDTH}}{translate(summary)}"
             for name, summary in commands.items()
         ]
     lines += [
@@ -78,37 +78,37 @@ def text(program: str) -> str:
     return "\n".join([*lines, ""])
 
 
-def by_subject() -> dict[str, dict[str, str]]:
+def group_by_subject() -> dict[str, dict[str, str]]:
     """Name and summary of each command, below its subject."""
-    found: dict[str, dict[str, str]] = {subject: {} for subject in ORDER}
-    found["Panel"] = PANEL
-    for name, summary in own_commands():
-        found.setdefault(subject_of(name), {})[name] = summary
-    found["Users"] |= USERS
+    found: dict[str, dict[str, str]] = {subject: {} for subject in SUBJECT_ORDER}
+    found["Panel"] = PANEL_COMMANDS
+    for name, summary in iter_panel_commands():
+        found.setdefault(get_subject(name), {})[name] = summary
+    found["Users"] |= USER_COMMANDS
     return found
 
 
-def subject_of(name: str) -> str:
+def get_subject(name: str) -> str:
     words = set(name.split("-"))
     known = (subject for subject, own in SUBJECTS.items() if own & words)
     return next(known, _("Other commands"))
 
 
-def own_commands() -> Iterator[tuple[str, str]]:
+def iter_panel_commands() -> Iterator[tuple[str, str]]:
     """Yield the name and summary of each command, without the old names."""
     # Imported here: the launcher also imports this module, and must stay small.
     from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
     from clusters.core.old_names import OLD_COMMANDS
 
-    for path in sorted((CLUSTERS / "management/commands").glob("[!_]*.py")):
+    for path in sorted((CLUSTERS_DIR / "management/commands").glob("[!_]*.py")):
         name = path.stem.replace("_", "-")
         if action := ACTION_BY_COMMAND.get(path.stem):
             yield name, str(action.summary)
         elif path.stem not in OLD_COMMANDS:
-            yield name, summary_of(path.read_text(encoding="utf-8"))
+            yield name, parse_summary(path.read_text(encoding="utf-8"))
 
 
-def summary_of(source: str) -> str:
+def parse_summary(source: str) -> str:
     """What its class says as `help`, a sentence that is marked for translators."""
     for node in ast.walk(ast.parse(source)):
         match node:
@@ -122,11 +122,11 @@ def summary_of(source: str) -> str:
     return ""
 
 
-def translator() -> Callable[[str], str]:
+def get_translator() -> Callable[[str], str]:
     """Into the language of the shell, as the commands themselves speak it."""
     names = ("LC_ALL", "LC_MESSAGES", "LANG")
     named = next(filter(None, map(os.environ.get, names)), "")
     languages = ["zh_Hans"] if named.lower().startswith("zh") else []
     return catalogues.translation(
-        "django", CLUSTERS / "locale", languages, fallback=True
+        "django", CLUSTERS_DIR / "locale", languages, fallback=True
     ).gettext

@@ -7,7 +7,7 @@ from os import fstat
 from typing import Any, TextIO
 
 
-class Unread(io.FileIO):
+class TolerantPipe(io.FileIO):
     """A pipe whose reader may go: what is written afterwards is dropped."""
 
     def write(self, data: Any, /) -> int:
@@ -17,19 +17,19 @@ class Unread(io.FileIO):
             return len(data)
 
 
-def outlive_readers() -> None:
+def ignore_broken_pipes() -> None:
     """A command does its whole work, and ends as it would have, whoever reads."""
-    sys.stdout, sys.stderr = _lasting(sys.stdout), _lasting(sys.stderr)
+    sys.stdout, sys.stderr = _wrap_pipe(sys.stdout), _wrap_pipe(sys.stderr)
 
 
-def _lasting(stream: TextIO) -> TextIO:
+def _wrap_pipe(stream: TextIO) -> TextIO:
     # A process may also begin without the one or the other; then it is None.
     if not isinstance(stream, io.TextIOWrapper):
         return stream
     if not stat.S_ISFIFO(fstat(stream.fileno()).st_mode):
         return stream
     return io.TextIOWrapper(
-        io.BufferedWriter(Unread(stream.fileno(), "w", closefd=False)),
+        io.BufferedWriter(TolerantPipe(stream.fileno(), "w", closefd=False)),
         encoding=stream.encoding,
         errors=stream.errors,
         line_buffering=stream.line_buffering or stream.write_through,

@@ -49,7 +49,7 @@ PANEL_MEMORY_SOCKET = ""  # the pretended world's; only tests set it
 
 # Who may reach it, and how
 
-ALLOWED_HOSTS = addresses.reachable(BIND) + env.names("ETCDPANEL_ALLOWED_HOSTS")
+ALLOWED_HOSTS = addresses.hosts_for_bind(BIND) + env.names("ETCDPANEL_ALLOWED_HOSTS")
 CSRF_TRUSTED_ORIGINS = env.names("ETCDPANEL_TRUSTED_ORIGINS")
 # With TLS there is a proxy, and the nearest one is on this machine.
 PANEL_TRUSTED_PROXIES = env.names("ETCDPANEL_TRUSTED_PROXIES") or (
@@ -60,11 +60,11 @@ PANEL_TRUSTED_PROXIES = env.names("ETCDPANEL_TRUSTED_PROXIES") or (
 
 SECRET_KEY = env.secret("ETCDPANEL_SECRET_KEY")
 if not SECRET_KEY and HTTPS:
-    env.refuse(
+    env.raise_invalid(
         "ETCDPANEL_SECRET_KEY (or ETCDPANEL_SECRET_KEY_FILE) must be set when "
         "ETCDPANEL_HTTPS is True: every web, worker and beat process shares it"
     )
-SECRET_KEY = SECRET_KEY or home.kept_secret(HOME.secret_key)
+SECRET_KEY = SECRET_KEY or home.get_or_create_secret(HOME.secret_key)
 SECRET_KEY_FALLBACKS = env.secret("ETCDPANEL_SECRET_KEY_FALLBACKS").split()
 
 # Django
@@ -155,7 +155,7 @@ DATABASES = {
 
 AUTHENTICATION_BACKENDS = [
     "etcdpanel.throttling.Backend",
-    "clusters.admin.rights.OnlyLooks",
+    "clusters.admin.rights.ViewerBackend",
     "django.contrib.auth.backends.ModelBackend",
 ]
 # By user name and address together: nobody can lock a user out from elsewhere.
@@ -193,8 +193,8 @@ LANGUAGE_COOKIE_SAMESITE = "Lax"
 SECURE_SSL_REDIRECT = HTTPS
 SECURE_REDIRECT_EXEMPT = [r"^healthz$"]
 # It holds for all that the machine serves; names below it are promised when asked.
-_PROMISES = ("off", "host", "subdomains", "preload")
-HSTS = env.choice("ETCDPANEL_HSTS", default="host", among=_PROMISES)
+_HSTS_LEVELS = ("off", "host", "subdomains", "preload")
+HSTS = env.choice("ETCDPANEL_HSTS", default="host", among=_HSTS_LEVELS)
 SECURE_HSTS_SECONDS = 365 * 24 * 3600 if HTTPS and HSTS != "off" else 0
 SECURE_HSTS_PRELOAD = HSTS == "preload"
 SECURE_HSTS_INCLUDE_SUBDOMAINS = SECURE_HSTS_PRELOAD or HSTS == "subdomains"
@@ -247,6 +247,6 @@ SPECTACULAR_SETTINGS = {
 }
 
 _LEVELS = ("DEBUG", "INFO", "WARNING", "ERROR")
-LOGGING = logs.configuration(
+LOGGING = logs.build_config(
     env.choice("ETCDPANEL_LOG_LEVEL", default="INFO", among=_LEVELS)
 )

@@ -15,13 +15,13 @@ from etcdpanel.bounds import App, Message, Receive, Send
 
 _BODY = "etcdpanel.body"
 # Whoever sends nothing for so long will send nothing more.
-SILENT_SECONDS = 60.0
+READ_TIMEOUT_SECONDS = 60.0
 # Who was refused half-way is heard a little longer: a line that is cut at once takes
 # the answer with it.
 LINGER_SECONDS = 5.0
 
 
-class Body:
+class StreamedBody:
     """Read in the thread of a view; the server takes no more than that asks for."""
 
     def __init__(self, receive: Receive, most_at_once: int) -> None:
@@ -60,7 +60,7 @@ class Body:
     def _next_chunk(self) -> bytes:
         asked = asyncio.run_coroutine_threadsafe(self._receive_chunk(), self._loop)
         try:
-            return asked.result(SILENT_SECONDS)
+            return asked.result(READ_TIMEOUT_SECONDS)
         except TimeoutError:
             asked.cancel()
             raise
@@ -90,7 +90,7 @@ class StreamedRequest(ASGIRequest):
         super().__init__(scope, scope.get(_BODY, body_file))
 
 
-class StreamedBodies:
+class StreamedBodyMiddleware:
     """Lets Django read what is sent to some addresses; `fallback` has the rest."""
 
     def __init__(
@@ -108,7 +108,7 @@ class StreamedBodies:
         if not is_http or scope["method"] != "POST" or scope["path"] not in self.paths:
             await self.fallback(scope, receive, send)
             return
-        body = Body(receive, self.max_read_bytes)
+        body = StreamedBody(receive, self.max_read_bytes)
 
         async def answer(message: Message) -> None:
             if body.is_finished:
@@ -123,10 +123,10 @@ class StreamedBodies:
                 await body.drain()
                 await send({"type": "http.response.body"})
 
-        await self.app({**scope, _BODY: body}, _nothing_else(), answer)
+        await self.app({**scope, _BODY: body}, _empty_receive(), answer)
 
 
-def _nothing_else() -> Receive:
+def _empty_receive() -> Receive:
     """What Django hears: an empty body, and nothing more until it has answered."""
     was_told = False
 

@@ -6,7 +6,7 @@ from django.contrib.auth.decorators import login_not_required
 from django.urls import include, path
 from django.views.i18n import set_language
 
-from clusters.api.views.drop_in import AlsoDropIn
+from clusters.api.views.drop_in import NewDiscoveryUrlAlias
 from clusters.web.account import SetPassword
 from etcdpanel.health import healthz
 
@@ -32,8 +32,8 @@ urlpatterns = [
     path("accounts/", include(accounts)),
     path("admin/", admin.site.urls),
     # Where the public service has it: in a script only the host changes.
-    path("new", AlsoDropIn.as_view()),
-    path("new/", AlsoDropIn.as_view()),
+    path("new", NewDiscoveryUrlAlias.as_view()),
+    path("new/", NewDiscoveryUrlAlias.as_view()),
     path("api/v1/", include("clusters.api.urls")),
     path("", include("clusters.web.urls")),
 ]

@@ -9,13 +9,13 @@ from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
 
 from clusters.core.old_names import OLD_COMMANDS
-from etcdpanel.installation import LAUNCHER
-from etcdpanel.up.console import complain
+from etcdpanel.installation import LAUNCHER_COMMANDS
+from etcdpanel.up.console import print_error
 
-MOST_SUGGESTED = 5
+MAX_SUGGESTIONS = 5
 
 
-class Utility(ManagementUtility):
+class PanelManagementUtility(ManagementUtility):
     """Runs a command by its name, written with hyphens or with underscores."""
 
     def fetch_command(self, subcommand: str) -> BaseCommand:
@@ -31,26 +31,26 @@ class Utility(ManagementUtility):
 
     def exit_unknown_command(self, typed: str) -> NoReturn:
         current = get_commands().keys() - OLD_COMMANDS.keys()
-        names = [*LAUNCHER, *(name.replace("_", "-") for name in current)]
-        complain(f"Unknown command: {typed}")
-        if found := suggestions(typed.replace("_", "-"), sorted(names)):
-            complain(f"Did you mean {' or '.join(found)}?")
-        complain(f"All commands: {self.prog_name} help")
+        names = [*LAUNCHER_COMMANDS, *(name.replace("_", "-") for name in current)]
+        print_error(f"Unknown command: {typed}")
+        if found := suggest_commands(typed.replace("_", "-"), sorted(names)):
+            print_error(f"Did you mean {' or '.join(found)}?")
+        print_error(f"All commands: {self.prog_name} help")
         sys.exit(1)
 
 
-def suggestions(typed: str, names: list[str]) -> list[str]:
+def suggest_commands(typed: str, names: list[str]) -> list[str]:
     """The nearest name, or those that contain the word."""
     if nearest := get_close_matches(typed, names, n=1):
         return nearest
-    return [name for name in names if typed in name.split("-")][:MOST_SUGGESTED]
+    return [name for name in names if typed in name.split("-")][:MAX_SUGGESTIONS]
 
 
 def execute(words: list[str]) -> int:
     """Run one; a wrong setting is told in one sentence, without a traceback."""
     try:
-        Utility(words).execute()
+        PanelManagementUtility(words).execute()
     except ImproperlyConfigured as error:
-        complain(str(error))
+        print_error(str(error))
         return 1
     return 0

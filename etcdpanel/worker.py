@@ -19,15 +19,15 @@ from etcdpanel import env
 from etcdpanel.celery import app
 
 
-class LookingOut(bootsteps.StartStopStep):
+class WorkPollerStep(bootsteps.StartStopStep):
     """Begins once the pool is there, and before a broker is: it needs none."""
 
     requires = ("celery.worker.components:Pool",)
 
     def create(self, worker: Any) -> Any:
-        from etcdpanel.lookout import Lookout  # Django is set up by now
+        from etcdpanel.lookout import WorkPoller  # Django is set up by now
 
-        return Lookout(worker.concurrency)
+        return WorkPoller(worker.concurrency)
 
 
 @worker_init.connect(weak=False)
@@ -56,7 +56,7 @@ def main() -> int:
     os.environ.setdefault("CELERY_SKIP_CHECKS", "1")
     from etcdpanel.ending import Worker
 
-    app.steps["worker"].add(LookingOut)
+    app.steps["worker"].add(WorkPollerStep)
     processes = env.integer("ETCDPANEL_WORKER_PROCESSES", default=2, least=1, most=64)
     worker = Worker(
         pool_cls="prefork",

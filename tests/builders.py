@@ -4,26 +4,26 @@ from datetime import timedelta
 
 from django.utils import timezone
 
-from clusters.actions import Asker
-from clusters.core.drafting import draft
+from clusters.actions import Actor
+from clusters.core.drafting import build_spec
 from clusters.core.health import MemberStatus
 from clusters.core.identity import as_hex
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
-    InstanceSeen,
     ListedMember,
     MemberReport,
     ObservedCluster,
     ObservedHost,
+    ObservedImage,
+    ObservedInstance,
+    ObservedVolume,
     RunState,
-    VolumeSeen,
 )
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.spec import HostKind
 from clusters.core.text import say
-from clusters.core.verdict import MemberNow
+from clusters.core.verdict import MemberHealth
 from clusters.models import (
     Cluster,
     Host,
@@ -58,7 +58,7 @@ def facts(**given):
 def offer(name="docker", kind=HostKind.DOCKER, *, leased=None, **given):
     """A host as a draft sees it; `facts=None` is one that nobody looked at yet."""
     seen = given["facts"] if "facts" in given else facts(**given)
-    return HostOffer(
+    return HostCandidate(
         name=name,
         kind=kind,
         image_repository=REPOSITORY,
@@ -90,7 +90,7 @@ def offers(*all_of_them):
 def spec(*hosts, **asked):
     """The definition of a request, on these hosts (one engine unless said)."""
     there = offers(*hosts or (offer(),))
-    return draft(request(**{"hosts": tuple(there), **asked}), there)
+    return build_spec(request(**{"hosts": tuple(there), **asked}), there)
 
 
 # Seen
@@ -102,7 +102,7 @@ def labels(cluster="a", **more):
 
 
 def instance(name="a-etcd1", state=RunState.RUNNING, *, cluster="a", **given):
-    return InstanceSeen(
+    return ObservedInstance(
         **{
             "id": f"id-of-{name}",
             "name": name,
@@ -115,7 +115,9 @@ def instance(name="a-etcd1", state=RunState.RUNNING, *, cluster="a", **given):
 
 def thing(name, cluster="a", **given):
     """A volume or a network of ours."""
-    return VolumeSeen(id=f"id-of-{name}", name=name, labels=labels(cluster), **given)
+    return ObservedVolume(
+        id=f"id-of-{name}", name=name, labels=labels(cluster), **given
+    )
 
 
 def seen_host(name="docker", *, image=True, network="", **given):
@@ -128,7 +130,7 @@ def seen_host(name="docker", *, image=True, network="", **given):
     return ObservedHost(
         name=name,
         facts=given.pop("facts", facts()),
-        image=ImageSeen(id="i", reference=reference, pinned="") if image else None,
+        image=ObservedImage(id="i", reference=reference, pinned="") if image else None,
         network=thing(network) if network else None,
         **by_name,
         **given,
@@ -171,7 +173,7 @@ def report(definition, name, **given):
 def members_now(statuses, serving):
     """Voters as a verdict sees them; the first ones serve."""
     return [
-        MemberNow(name=f"etcd{number}", status=status, serves=number <= serving)
+        MemberHealth(name=f"etcd{number}", status=status, serves=number <= serving)
         for number, status in enumerate(map(MemberStatus, statuses), 1)
     ]
 
@@ -193,7 +195,7 @@ def reports(definition, **instead):
 
 
 def asker(user=None, *, via=Via.FORM, key=""):
-    return Asker(user=user, via=via, key=key)
+    return Actor(user=user, via=via, key=key)
 
 
 def host_row(name="docker", kind="docker", *, looked_at=True, **given):

@@ -62,11 +62,11 @@ def interface(file, keywords, comment_tags, options):
     from clusters.api import description, schema  # needs the set-up
 
     words = []
-    for calls in description.groups(schema.openapi()).values():
+    for calls in description.group_endpoints(schema.get_openapi_schema()).values():
         for call in calls:
             words += [call.summary, call.text]
             words += [row.text for row in (*call.parameters, *call.answers)]
-    for shape in description.shapes(schema.openapi()):
+    for shape in description.list_components(schema.get_openapi_schema()):
         words += [shape.text, *(row.text for row in shape.rows)]
     known = {"", *(status.phrase for status in HTTPStatus)}  # words of the protocol
     for text in dict.fromkeys(each for each in words if each not in known):

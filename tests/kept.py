@@ -3,7 +3,7 @@
 import hashlib
 from pathlib import Path
 
-from clusters.engine.shelf import Shelf
+from clusters.engine.shelf import SnapshotCatalog
 from clusters.models import Snapshot
 from clusters.snapshots.folder import SnapshotFolder
 from tests.manifests import manifest
@@ -14,5 +14,5 @@ def keep(home, content=b"all keys", **known):
     folder = SnapshotFolder(Path(home) / "snapshots")
     pieces = [content, hashlib.sha256(content).digest()]
     taken = folder.save(manifest(**known), pieces, lambda: None)
-    Shelf(folder, 1 << 40).index()
+    SnapshotCatalog(folder, 1 << 40).index()
     return Snapshot.objects.get(key=taken.key)

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from clusters.core.outdated import CODE, Outdated
+from clusters.core.outdated import CODE, OutdatedDefinition
 from clusters.core.text import quote
 from clusters.models import Cluster, Observation
 
@@ -10,7 +10,7 @@ DIFFERENCE = "version is 3.7.99"
 
 
 def observe_newer_version(cluster: Cluster) -> None:
-    outdated = Outdated(
+    outdated = OutdatedDefinition(
         generation=cluster.generation,
         spec=replace(cluster.to_spec(), version="3.7.99"),
         cluster_id="abc",

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from clusters.core.places import PlaceAddress, Secrets
+from clusters.core.places import DestinationAddress, DestinationSecrets
 from tests import parts
 from tests.ports import free_ports
 from tests.up.panels import until
 
 BUCKET = "panel"
-KEY = Secrets(access_key="backup", secret_key="0123456789abcdef")
+KEY = DestinationSecrets(access_key="backup", secret_key="0123456789abcdef")
 _PORTS = (
     *("s3.port", "s3.port.grpc", "master.port", "master.port.grpc"),
     *("volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc"),
@@ -49,8 +49,8 @@ def s3_server(folder: Path) -> Iterator[str]:
         process.wait()
 
 
-def bucket_at(url: str, folder: str) -> PlaceAddress:
-    return PlaceAddress(address=f"s3://{BUCKET}/{folder}", endpoint=url)
+def bucket_at(url: str, folder: str) -> DestinationAddress:
+    return DestinationAddress(address=f"s3://{BUCKET}/{folder}", endpoint=url)
 
 
 def _makes(url: str) -> bool:

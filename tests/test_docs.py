@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from clusters.core.compatibility import grid
+from clusters.core.compatibility import compatibility_matrix
 from clusters.core.diagnosis import ALL_CAUSES
 from clusters.core.diagnosis.causes import DISCOVERY_CAUSES
-from clusters.core.releases import LINES
+from clusters.core.releases import MINOR_RELEASES
 from clusters.core.spec import BootstrapMode
 from clusters.core.topology import FIRST_CLIENT_PORT
 
@@ -164,9 +164,9 @@ def test_each_mode_has_a_section_and_a_page(mode):
 
 def test_the_grid_of_the_docs_is_that_of_the_rules():
     rows = {}
-    for mode, _, misfit in grid():
+    for mode, _, misfit in compatibility_matrix():
         rows.setdefault(mode, []).append("**no**" if misfit else "yes")
-    lines = (f"{major}.{minor}" for major, minor in LINES)
+    lines = (f"{major}.{minor}" for major, minor in MINOR_RELEASES)
     assert f"\n| mode | {' | '.join(lines)} |\n" in OVERVIEW
     for mode, cells in rows.items():
         name = "dns_srv, http" if mode == BootstrapMode.DNS_SRV else mode.value
@@ -174,7 +174,7 @@ def test_the_grid_of_the_docs_is_that_of_the_rules():
 
 
 def test_each_refusal_is_explained_by_its_code():
-    for _, _, misfit in grid():
+    for _, _, misfit in compatibility_matrix():
         assert misfit is None or f"`{misfit.code}`" in OVERVIEW
 
 

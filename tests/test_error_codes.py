@@ -6,7 +6,7 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-from clusters.core.concern import Code
+from clusters.core.concern import IssueCode
 from clusters.core.diagnosis import ALL_CAUSES
 from clusters.core.storage_warnings import MESSAGES
 
@@ -112,7 +112,7 @@ def codes_in_source():
         for argument in code_arguments(tree)
         for value in values(argument, module)
     }
-    found |= {*Code, *MESSAGES, *(cause.code for cause in ALL_CAUSES)}
+    found |= {*IssueCode, *MESSAGES, *(cause.code for cause in ALL_CAUSES)}
     return {str(each) for each in found if CODE.fullmatch(str(each))}
 
 

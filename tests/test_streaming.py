@@ -103,10 +103,10 @@ def test_a_broken_connection_leaves_nothing(web, wire):
 
 
 def test_whoever_falls_silent_is_not_waited_for(monkeypatch):
-    monkeypatch.setattr(streaming, "SILENT_SECONDS", 0.1)
+    monkeypatch.setattr(streaming, "READ_TIMEOUT_SECONDS", 0.1)
 
     async def read():
-        body = streaming.Body(asyncio.Event().wait, MIB)
+        body = streaming.StreamedBody(asyncio.Event().wait, MIB)
         return await asyncio.to_thread(body.read, 10)
 
     with pytest.raises(TimeoutError):

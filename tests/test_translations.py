@@ -16,9 +16,9 @@ from clusters.core.health import ClusterState, MemberStatus
 from clusters.core.plan import StepKind
 from clusters.core.spec import HostKind, Role
 from clusters.models.check import CheckState
-from clusters.models.operation import Kind, State
+from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import StepState
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 ROOT = Path(__file__).resolve().parent.parent
 LOCALE = ROOT / "clusters/locale"
@@ -35,7 +35,7 @@ BADLY_SET = re.compile(
 )
 
 CODE_WORDS = [
-    *(Kind, State, StepState, CheckState, StepKind),
+    *(OperationKind, OperationState, StepState, CheckState, StepKind),
     *(MemberStatus, ClusterState, Role, HostKind, FindingLevel),
 ]
 
@@ -127,6 +127,6 @@ def test_the_compiled_catalogue_is_the_one_that_django_reads():
 def test_every_code_word_that_people_meet_is_translated(words):
     """Those of the models and of the core; English shows them as they are."""
     for code in words:
-        assert word(code.value) == code.value
+        assert translate_code(code.value) == code.value
         with translation.override("zh-hans"):
-            assert re.search(HAN, word(code.value)), code
+            assert re.search(HAN, translate_code(code.value)), code

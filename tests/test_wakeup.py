@@ -33,8 +33,8 @@ def use(monkeypatch):
     """Name the broker of this process."""
 
     def begin_anew():
-        wakeup._announcer._waiting.clear()  # its thread lives on, with nothing to say
-        wakeup._begin_anew()
+        wakeup._publisher._waiting.clear()  # its thread lives on, with nothing to say
+        wakeup._reset_after_fork()
 
     def name(url):
         monkeypatch.setattr(current_app.conf, "broker_url", url)
@@ -65,7 +65,7 @@ def heard(broker, use):
 @pytest.fixture
 def slow(monkeypatch):
     """Who waits for a broker only once waits for long."""
-    monkeypatch.setattr(wakeup, "PAUSE", PATIENCE)
+    monkeypatch.setattr(wakeup, "RETRY_SECONDS", PATIENCE)
 
 
 def took(call):
@@ -76,7 +76,7 @@ def took(call):
 
 def announce_often():
     for number in range(500):
-        wakeup.announce(str(number))
+        wakeup.notify_new_lines(str(number))
 
 
 def quickest(use, url):
@@ -92,9 +92,9 @@ def quickest(use, url):
 
 
 def test_what_is_announced_arrives(heard):
-    wakeup.announce("a")
+    wakeup.notify_new_lines("a")
     assert heard("a")
-    wakeup.announce("b")
+    wakeup.notify_new_lines("b")
     assert heard("b")
 
 
@@ -119,16 +119,16 @@ def test_a_broker_that_is_no_redis_is_left_alone(use, url, slow):
 def test_what_waits_for_a_dead_broker_is_bounded(use):
     use(f"redis://127.0.0.1:{free_port()}/0")
 
-    for number in range(5 * wakeup.MOST_WAITING):
-        wakeup.announce(str(number))
+    for number in range(5 * wakeup.MAX_PENDING):
+        wakeup.notify_new_lines(str(number))
 
-    assert len(wakeup._announcer._waiting) <= wakeup.MOST_WAITING
+    assert len(wakeup._publisher._waiting) <= wakeup.MAX_PENDING
 
 
 def test_a_broker_that_comes_back_is_found_again(use):
     broker = Broker()
     use(broker.url)
-    wakeup.announce("lost")
+    wakeup.notify_new_lines("lost")
     broker.start()
     try:
         with Redis.from_url(broker.url) as client, client.pubsub() as ear:
@@ -136,7 +136,7 @@ def test_a_broker_that_comes_back_is_found_again(use):
             ear.get_message(timeout=PATIENCE)
 
             def found():
-                wakeup.announce("found")
+                wakeup.notify_new_lines("found")
                 message = ear.get_message(timeout=0.2)
                 return message and message["data"] == b"found"
 
@@ -153,7 +153,7 @@ def test_a_broker_that_restarted_misses_nothing_afterwards(use):
             with Redis.from_url(broker.url) as client, client.pubsub() as ear:
                 ear.subscribe(wakeup.CHANNEL)
                 ear.get_message(timeout=PATIENCE)
-                wakeup.announce("once")
+                wakeup.notify_new_lines("once")
                 assert ear.get_message(timeout=PATIENCE)["data"] == b"once"
             broker.stop()
             broker.start()
@@ -176,7 +176,7 @@ def test_many_threads_share_one_connection(heard, broker):
         thread.start()
     for thread in threads:
         thread.join()
-    wakeup.announce("done")
+    wakeup.notify_new_lines("done")
     assert heard("done")
 
     assert len(clients(broker, cmd="publish") - before) == 1
@@ -184,19 +184,19 @@ def test_many_threads_share_one_connection(heard, broker):
 
 @pytest.mark.filterwarnings("ignore:This process:DeprecationWarning")  # from 3.12 on
 def test_a_forked_child_announces_by_itself(heard):
-    wakeup.announce("parent")
+    wakeup.notify_new_lines("parent")
     assert heard("parent")
 
     told, tell = os.pipe()
     child = os.fork()
     if child == 0:
         os.close(tell)
-        wakeup.announce("child")
+        wakeup.notify_new_lines("child")
         os.read(told, 1)  # until it was heard
         os._exit(0)
     try:
         assert heard("child")
-        wakeup.announce("parent again")
+        wakeup.notify_new_lines("parent again")
         assert heard("parent again")
     finally:
         os.close(tell)
@@ -253,7 +253,7 @@ def test_a_ring_wakes_all_streams_of_its_operation_and_no_other(use, broker):
             ):
                 await connected(listener)
                 await emptied(one, two, other)
-                wakeup.announce("a")
+                wakeup.notify_new_lines("a")
                 rung = await asyncio.gather(one.wait(PATIENCE), two.wait(PATIENCE))
                 return [*rung, await other.wait(0.5)]
 
@@ -268,7 +268,7 @@ def test_a_ring_between_two_waits_is_not_lost(use, broker):
             with listener.subscribe("a") as watch:
                 await connected(listener)
                 await emptied(watch)
-                wakeup.announce("a")
+                wakeup.notify_new_lines("a")
                 await eventually(watch._notified.is_set)
                 return await watch.wait(0.1), await watch.wait(0.1)
 
@@ -330,8 +330,8 @@ def test_everybody_is_rung_when_the_broker_goes_and_when_it_comes(use):
                 while not listener.is_connected:
                     await watch.wait(PATIENCE)
                 await emptied(watch)
-                wakeup._begin_anew()
-                wakeup.announce("a")
+                wakeup._reset_after_fork()
+                wakeup.notify_new_lines("a")
                 return gone, await watch.wait(PATIENCE)
 
     try:
@@ -341,7 +341,7 @@ def test_everybody_is_rung_when_the_broker_goes_and_when_it_comes(use):
 
 
 def test_a_broker_that_froze_is_noticed(use, monkeypatch):
-    monkeypatch.setattr(wakeup, "QUIET", 2.0)
+    monkeypatch.setattr(wakeup, "PING_AFTER_SECONDS", 2.0)
     broker = Broker().start()
     use(broker.url)
 

@@ -1,7 +1,7 @@
 """Everything one may ask; form, admin site, REST and command line all call this."""
 
 from clusters.actions.adoption import adopt_members
-from clusters.actions.asking import Asker
+from clusters.actions.asking import Actor
 from clusters.actions.checks import start_check
 from clusters.actions.clusters import create_cluster, delete_cluster
 from clusters.actions.discovery_tokens import discard_token, new_token
@@ -15,24 +15,24 @@ from clusters.actions.operations import cancel_operation
 from clusters.actions.pausing import (
     pause_operation,
     resume_operation,
-    take_member_back,
+    roll_back_member,
 )
 from clusters.actions.reconciling import reconcile_once
 from clusters.actions.restoring import (
-    prove_snapshot,
     recover_cluster,
     restore_in_place,
     undo_restore,
+    verify_snapshot,
 )
 from clusters.actions.restoring_new import restore_as_new
 from clusters.actions.retrying import retry_operation
-from clusters.actions.settings import change_cluster, set_hands_off
+from clusters.actions.settings import change_cluster, set_repair_paused
 from clusters.actions.snapshot_places import (
-    add_place,
+    add_destination,
     change_key,
+    check_destination,
     fetch_snapshot,
-    look_at_place,
-    remove_place,
+    remove_destination,
 )
 from clusters.actions.snapshot_schedules import change_schedule
 from clusters.actions.snapshots import (
@@ -45,9 +45,9 @@ from clusters.actions.snapshots import (
 from clusters.actions.stores import (
     add_external_store,
     change_store,
+    check_store,
     create_managed_store,
     delete_store,
-    look_at_store,
 )
 from clusters.actions.tokens import create_token, new_api_token, revoke_api_token
 from clusters.actions.uploading import upload_snapshot
@@ -59,9 +59,11 @@ from clusters.actions.users import (
 )
 
 __all__ = [
+    "Actor",
     "Asker",
     "accept_cluster_id",
     "accept_engine",
+    "add_destination",
     "add_external_store",
     "add_place",
     "adopt_members",
@@ -73,6 +75,8 @@ __all__ = [
     "change_schedule",
     "change_store",
     "change_user",
+    "check_destination",
+    "check_store",
     "create_cluster",
     "create_managed_store",
     "create_token",
@@ -98,6 +102,7 @@ __all__ = [
     "prove_snapshot",
     "reconcile_once",
     "recover_cluster",
+    "remove_destination",
     "remove_place",
     "replace_member",
     "restore_as_new",
@@ -105,11 +110,25 @@ __all__ = [
     "resume_operation",
     "retry_operation",
     "revoke_api_token",
+    "roll_back_member",
     "set_hands_off",
     "set_login",
+    "set_repair_paused",
     "start_check",
     "take_member_back",
     "take_snapshot",
     "undo_restore",
     "upload_snapshot",
+    "verify_snapshot",
 ]
+
+
+# The names that earlier releases exported.
+Asker = Actor
+add_place = add_destination
+look_at_place = check_destination
+look_at_store = check_store
+prove_snapshot = verify_snapshot
+remove_place = remove_destination
+set_hands_off = set_repair_paused
+take_member_back = roll_back_member

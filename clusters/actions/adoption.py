@@ -7,19 +7,19 @@ from django.db.models import Q
 from django.utils import timezone
 
 from clusters.actions.asking import (
-    Asker,
-    active_operation,
-    authorise,
-    refuse_while_busy,
+    Actor,
+    authorize,
+    get_active_operation,
+    require_idle,
 )
 from clusters.actions.finding import find_cluster
 from clusters.core.container_settings import SETTINGS
 from clusters.core.errors import ConflictError
-from clusters.core.outdated import Outdated
+from clusters.core.outdated import OutdatedDefinition
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Observation, PortLease
-from clusters.models.operation import COPYING
+from clusters.models.operation import READ_ONLY_KINDS
 
 _CLUSTER_FIELDS = ("size", "version", "options", "bind_address", "network", *SETTINGS)
 _MEMBER_FIELDS = (
@@ -28,19 +28,19 @@ _MEMBER_FIELDS = (
 )
 
 
-def adopt_members(asker: Asker, name: str, *, fingerprint: str = "") -> Cluster:
+def adopt_members(asker: Actor, name: str, *, fingerprint: str = "") -> Cluster:
     """Store the members, volumes, IDs, version and options found at the last check.
 
     No member is touched. `fingerprint` identifies the differences that the user saw;
     ConflictError if they have changed since.
     """
-    authorise(asker)
+    authorize(asker)
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().get(pk=find_cluster(name).pk)
-        outdated = _confirmed(cluster, fingerprint)
-        running = active_operation(name)
-        if running is not None and running.kind not in COPYING:
-            refuse_while_busy(name)
+        outdated = _get_confirmed_differences(cluster, fingerprint)
+        running = get_active_operation(name)
+        if running is not None and running.kind not in READ_ONLY_KINDS:
+            require_idle(name)
         members = outdated.spec.members
         PortLease.objects.filter(member__cluster=cluster).delete()
         cluster.members.exclude(name__in=[member.name for member in members]).delete()
@@ -52,7 +52,9 @@ def adopt_members(asker: Asker, name: str, *, fingerprint: str = "") -> Cluster:
     return cluster
 
 
-def _confirmed(cluster: Cluster, fingerprint: str) -> Outdated:
+def _get_confirmed_differences(
+    cluster: Cluster, fingerprint: str
+) -> OutdatedDefinition:
     outdated = Observation.outdated(cluster)
     if outdated is None:
         raise ConflictError(
@@ -87,7 +89,7 @@ def _lease_ports(member: Member) -> None:
         )
 
 
-def _save_cluster(cluster: Cluster, outdated: Outdated) -> None:
+def _save_cluster(cluster: Cluster, outdated: OutdatedDefinition) -> None:
     spec, now = outdated.spec, timezone.now().isoformat()
     for name in _CLUSTER_FIELDS:
         setattr(cluster, name, getattr(spec, name))

@@ -11,19 +11,19 @@ from typing import Any
 from django.contrib.auth.models import User
 from django.db import IntegrityError, transaction
 
-from clusters.actions.finding import refuse_outdated
-from clusters.actions.ringing import ring_operation
+from clusters.actions.finding import require_current_definition
+from clusters.actions.ringing import enqueue_operation
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
 from clusters.core.text import say
 from clusters.models import Cluster, Event, Operation, StepRecord
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE, Kind, Via
-from clusters.models.roles import only_looks
+from clusters.models.event import LogLine
+from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
+from clusters.models.roles import is_viewer
 from clusters.models.step import StepState
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Asker:
+class Actor:
     """Who asks, through which door, with which idempotency key."""
 
     user: User | None
@@ -35,7 +35,7 @@ class Asker:
         return self.user.get_username() if self.user else f"({self.via})"
 
 
-class Right(StrEnum):
+class AccessLevel(StrEnum):
     """What an action needs; each right contains those before it."""
 
     VIEW = "look"
@@ -43,7 +43,7 @@ class Right(StrEnum):
     MANAGE_USERS = "manage_users"
 
 
-def authorise(asker: Asker, right: Right = Right.CHANGE) -> None:
+def authorize(asker: Actor, right: AccessLevel = AccessLevel.CHANGE) -> None:
     """The one place that decides who may ask; the shell and the panel always may.
 
     `LOOK` is for what only reads, however much it costs: checks, previews, dry runs.
@@ -52,24 +52,24 @@ def authorise(asker: Asker, right: Right = Right.CHANGE) -> None:
         return
     if not asker.user.is_active:
         raise PanelError(say("Log in to do this."), code="not_allowed")
-    if right == Right.CHANGE and only_looks(asker.user):
+    if right == AccessLevel.CHANGE and is_viewer(asker.user):
         raise PanelError(
             say("Your account has the Viewer role and cannot make changes."),
             code="only_looks",
             advice=say("Ask an admin for the Operator role."),
         )
-    if right == Right.MANAGE_USERS and not asker.user.is_superuser:
+    if right == AccessLevel.MANAGE_USERS and not asker.user.is_superuser:
         raise PanelError(
             say("Only an admin can manage users."), code="superuser_needed"
         )
 
 
-def request_hash(kind: Kind, request: Mapping[str, Any]) -> str:
+def hash_request(kind: OperationKind, request: Mapping[str, Any]) -> str:
     canonical = json.dumps([kind, request], sort_keys=True, default=str)
     return hashlib.sha256(canonical.encode()).hexdigest()
 
 
-def asked_before(asker: Asker, digest: str) -> Operation | None:
+def find_by_idempotency_key(asker: Actor, digest: str) -> Operation | None:
     """The operation that this key already made; an error when it made another."""
     if not asker.key:
         return None
@@ -77,11 +77,11 @@ def asked_before(asker: Asker, digest: str) -> Operation | None:
         actor_name=asker.name, idempotency_key=asker.key
     ).first()
     if found is not None and found.request_hash != digest:
-        raise key_reused()
+        raise key_reused_error()
     return found
 
 
-def key_reused() -> IdempotencyError:
+def key_reused_error() -> IdempotencyError:
     return IdempotencyError(
         say("This idempotency key was already used for a different request."),
         code="idempotency_key_reused",
@@ -89,60 +89,66 @@ def key_reused() -> IdempotencyError:
     )
 
 
-def once(
-    asker: Asker, kind: Kind, request: Mapping[str, Any], ask: Callable[[], Operation]
+def run_idempotent(
+    asker: Actor,
+    kind: OperationKind,
+    request: Mapping[str, Any],
+    ask: Callable[[], Operation],
 ) -> Operation:
     """What the asker's key made before, otherwise what is asked for now.
 
     Of two that come with one key at the same moment, the second is refused like a
     stranger's, and finds then what the first one made.
     """
-    digest = request_hash(kind, request)
-    earlier = asked_before(asker, digest)
+    digest = hash_request(kind, request)
+    earlier = find_by_idempotency_key(asker, digest)
     if earlier is not None:
         return earlier
     try:
         return ask()
     except PanelError:
-        earlier = asked_before(asker, digest)
+        earlier = find_by_idempotency_key(asker, digest)
         if earlier is None:
             raise
         return earlier
 
 
-def start(
-    asker: Asker, kind: Kind, cluster: Cluster | str, request: Mapping[str, Any]
+def start_operation(
+    asker: Actor,
+    kind: OperationKind,
+    cluster: Cluster | str,
+    request: Mapping[str, Any],
 ) -> Operation:
     """Write an operation and ring; ConflictError while another one is active.
 
     What is of no cluster has a name all the same.
     """
     name = cluster if isinstance(cluster, str) else cluster.name
-    refuse_while_busy(name)
+    require_idle(name)
     if isinstance(cluster, Cluster):
-        refuse_outdated(cluster, kind)
+        require_current_definition(cluster, kind)
     try:
         with transaction.atomic():
             operation = Operation.open_for(
                 cluster,
                 kind,
                 request,
-                request_hash=request_hash(kind, request),
+                request_hash=hash_request(kind, request),
                 idempotency_key=asker.key,
                 actor=asker.user,
                 actor_name=asker.name,
                 via=asker.via,
                 keep=bool(request.get("keep_on_failure")),
             )
-            Event.first(operation, _asked(asker, operation))
+            Event.first(operation, _build_requested_line(asker, operation))
     except IntegrityError as error:
-        refuse_while_busy(name)
-        raise changed_meanwhile(name) from error
-    transaction.on_commit(partial(ring_operation, operation.pk))
+        require_idle(name)
+        raise concurrent_change_error(name) from error
+    transaction.on_commit(partial(enqueue_operation, operation.pk))
     return operation
 
 
-def changed_meanwhile(cluster_name: str) -> ConflictError:
+def concurrent_change_error(cluster_name: str) -> ConflictError:
     return ConflictError(
         say("{name} was just changed by another request.", name=cluster_name),
         code="changed_meanwhile",
@@ -150,8 +156,8 @@ def changed_meanwhile(cluster_name: str) -> ConflictError:
     )
 
 
-def _asked(asker: Asker, operation: Operation) -> Line:
-    return Line(
+def _build_requested_line(asker: Actor, operation: Operation) -> LogLine:
+    return LogLine(
         code="asked",
         text=say(
             "{who} requested {kind} of {cluster}",
@@ -162,9 +168,9 @@ def _asked(asker: Asker, operation: Operation) -> Line:
     )
 
 
-def refuse_while_busy(cluster_name: str) -> None:
+def require_idle(cluster_name: str) -> None:
     """Raise ConflictError that says who does what, and how far it is."""
-    running = active_operation(cluster_name)
+    running = get_active_operation(cluster_name)
     if running is None:
         return
     steps = StepRecord.objects.filter(operation=running)
@@ -205,5 +211,7 @@ def refuse_while_busy(cluster_name: str) -> None:
     )
 
 
-def active_operation(cluster_name: str) -> Operation | None:
-    return Operation.objects.filter(cluster_name=cluster_name, state__in=ACTIVE).first()
+def get_active_operation(cluster_name: str) -> Operation | None:
+    return Operation.objects.filter(
+        cluster_name=cluster_name, state__in=ACTIVE_STATES
+    ).first()

@@ -5,23 +5,23 @@ from functools import partial
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.actions.asking import Asker, Right, authorise
-from clusters.actions.ringing import ring_check
+from clusters.actions.asking import AccessLevel, Actor, authorize
+from clusters.actions.ringing import enqueue_preflight
 from clusters.core.spec import ClusterSpec
 from clusters.models import Check
 
 
 def start_check(
-    asker: Asker, spec: ClusterSpec, *, ports_may_move: bool = False
+    asker: Actor, spec: ClusterSpec, *, ports_may_move: bool = False
 ) -> Check:
     """Begin the preflight of a definition that is not written.
 
     `ports_may_move`: nobody named them, so that ports in use are no obstacle.
     """
-    authorise(asker, Right.VIEW)
+    authorize(asker, AccessLevel.VIEW)
     Check.objects.filter(expires_at__lt=Now()).delete()
     check = Check.objects.create(
         spec=spec.as_json(), actor=asker.user, ports_may_move=ports_may_move
     )
-    transaction.on_commit(partial(ring_check, check.pk))
+    transaction.on_commit(partial(enqueue_preflight, check.pk))
     return check

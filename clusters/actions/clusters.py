@@ -6,27 +6,27 @@ from typing import Any
 from django.db import IntegrityError, transaction
 
 from clusters.actions.asking import (
-    Asker,
-    active_operation,
-    authorise,
-    once,
-    refuse_while_busy,
-    start,
+    Actor,
+    authorize,
+    get_active_operation,
+    require_idle,
+    run_idempotent,
+    start_operation,
 )
-from clusters.actions.finding import find_cluster, refuse_old
-from clusters.actions.giving_way import start_instead
-from clusters.actions.needed import refuse_needed
-from clusters.actions.operations import cancel
-from clusters.core.default_host import with_host
-from clusters.core.drafting import draft
+from clusters.actions.finding import find_cluster, require_generation
+from clusters.actions.giving_way import start_preempting
+from clusters.actions.needed import require_store_unused
+from clusters.actions.operations import request_cancellation
+from clusters.core.default_host import with_default_host
+from clusters.core.drafting import build_spec
 from clusters.core.errors import (
     ConflictError,
     Problem,
     SpecError,
 )
-from clusters.core.meeting import NO_TICKET
+from clusters.core.meeting import NO_DISCOVERY_CONFIG
 from clusters.core.request import ClusterRequest
-from clusters.core.spec import ClusterSpec, CopyFirst
+from clusters.core.spec import ClusterSpec, SafetySnapshot
 from clusters.core.text import say
 from clusters.models import (
     Cluster,
@@ -37,34 +37,34 @@ from clusters.models import (
     SnapshotSchedule,
     Store,
 )
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.queries.names import name_problems
-from clusters.queries.offers import host_offers
-from clusters.queries.places import places
+from clusters.queries.offers import host_candidates
+from clusters.queries.places import discovery_resources
 
-_TRIES = 3
+_MAX_ATTEMPTS = 3
 
 
 def create_cluster(
-    asker: Asker, request: ClusterRequest, *, previewed: str = ""
+    asker: Actor, request: ClusterRequest, *, previewed: str = ""
 ) -> Operation:
     """Write the definition and start to build it.
 
     `previewed` is the fingerprint of the plan a person saw; when what would be made
     now differs, nothing is written and ConflictError tells the difference.
     """
-    authorise(asker)
+    authorize(asker)
     create = partial(_create, asker, request, previewed)
-    return once(asker, Kind.CREATE, request.as_json(), create)
+    return run_idempotent(asker, OperationKind.CREATE, request.as_json(), create)
 
 
-def _create(asker: Asker, request: ClusterRequest, previewed: str) -> Operation:
-    for _ in range(_TRIES):
+def _create(asker: Actor, request: ClusterRequest, previewed: str) -> Operation:
+    for _ in range(_MAX_ATTEMPTS):
         try:
             with transaction.atomic():
-                return _create_now(asker, request, previewed)
+                return _try_create(asker, request, previewed)
         except IntegrityError:  # a neighbour took the name, or a worker a port, now
-            _refuse_taken_name(request.name)
+            _require_free_name(request.name)
     raise ConflictError(
         say("The ports of {name} were just taken.", name=request.name),
         code="changed_meanwhile",
@@ -72,16 +72,16 @@ def _create(asker: Asker, request: ClusterRequest, previewed: str) -> Operation:
     )
 
 
-def _create_now(asker: Asker, request: ClusterRequest, previewed: str) -> Operation:
-    placed = request if request.hosts else with_host(request, host_offers())
+def _try_create(asker: Actor, request: ClusterRequest, previewed: str) -> Operation:
+    placed = request if request.hosts else with_default_host(request, host_candidates())
     # Whoever lends ports of a host waits here for whoever does so already.
     hosts = Host.objects.filter(name__in=placed.hosts).order_by("pk")
     list(hosts.select_for_update())
-    spec = draft(placed, host_offers(), places())
-    _refuse_taken_name(spec.name)
-    _refuse_stale(spec, previewed)
-    cluster = _write(asker, spec, request)
-    operation = start(asker, Kind.CREATE, cluster, request.as_json())
+    spec = build_spec(placed, host_candidates(), discovery_resources())
+    _require_free_name(spec.name)
+    _require_previewed_plan(spec, previewed)
+    cluster = _save_cluster(asker, spec, request)
+    operation = start_operation(asker, OperationKind.CREATE, cluster, request.as_json())
     if placed != request:
         # Its idempotency key is for what was sent; a retry is for what was chosen.
         operation.request = placed.as_json()
@@ -90,7 +90,7 @@ def _create_now(asker: Asker, request: ClusterRequest, previewed: str) -> Operat
 
 
 def delete_cluster(
-    asker: Asker,
+    asker: Actor,
     name: str,
     *,
     confirm: str,
@@ -104,23 +104,26 @@ def delete_cluster(
     While it is being created, the create is cancelled instead: its roll-back removes
     the same things. A repair that the panel began by itself gives way.
     """
-    authorise(asker)
+    authorize(asker)
     if confirm != name:
         text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    copied = {"copies_first": CopyFirst.TRY.value} if snapshot else {}
+    copied = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
     request = {"name": name, **copied}
-    return once(
-        asker, Kind.DELETE, request, partial(_delete, asker, request, generation)
+    return run_idempotent(
+        asker,
+        OperationKind.DELETE,
+        request,
+        partial(_delete, asker, request, generation),
     )
 
 
-def _delete(asker: Asker, request: dict[str, Any], generation: int | None) -> Operation:
+def _delete(asker: Actor, request: dict[str, Any], generation: int | None) -> Operation:
     cluster = find_cluster(request["name"])
-    refuse_old(cluster, generation)
+    require_generation(cluster, generation)
     if cluster.serves:
-        refuse_needed(cluster.name)
-    running = active_operation(cluster.name)
+        require_store_unused(cluster.name)
+    running = get_active_operation(cluster.name)
     if running is not None and running.rules.rolls_back:
         if request.get("copies_first"):  # members may already have accepted writes
             raise ConflictError(
@@ -131,31 +134,31 @@ def _delete(asker: Asker, request: dict[str, Any], generation: int | None) -> Op
                     "snapshot."
                 ),
             )
-        cancelled = cancel(asker, running, removes=True)
+        cancelled = request_cancellation(asker, running, removes=True)
         if cancelled.removes or cancelled.cluster is None:
             return cancelled
         running = None  # it had just ended, and left the cluster
-    return start_instead(asker, Kind.DELETE, cluster, request, running)
+    return start_preempting(asker, OperationKind.DELETE, cluster, request, running)
 
 
-def _refuse_taken_name(name: str) -> None:
+def _require_free_name(name: str) -> None:
     problems = name_problems(name)
     if problems:
-        refuse_while_busy(name)
+        require_idle(name)
         raise SpecError(problems)
 
 
-def _refuse_stale(spec: ClusterSpec, previewed: str) -> None:
+def _require_previewed_plan(spec: ClusterSpec, previewed: str) -> None:
     if previewed and previewed != spec.fingerprint():
         raise ConflictError(
             say("The plan has changed since it was shown."),
             code="plan_changed",
             advice=say("Check the new plan, then press Create again."),
-            extra={"difference": _members_now(spec)},
+            extra={"difference": _describe_members(spec)},
         )
 
 
-def _members_now(spec: ClusterSpec) -> list[dict[str, Any]]:
+def _describe_members(spec: ClusterSpec) -> list[dict[str, Any]]:
     return [
         {
             "member": member.name,
@@ -168,7 +171,7 @@ def _members_now(spec: ClusterSpec) -> list[dict[str, Any]]:
     ]
 
 
-def _write(asker: Asker, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
+def _save_cluster(asker: Actor, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
     cluster = Cluster.objects.create(
         name=spec.name,
         size=spec.size,
@@ -183,7 +186,7 @@ def _write(asker: Asker, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
         bind_address=spec.bind_address,
         network=spec.network,
         options=dict(spec.options),
-        ticket=spec.ticket.as_json() if spec.ticket != NO_TICKET else {},
+        ticket=spec.ticket.as_json() if spec.ticket != NO_DISCOVERY_CONFIG else {},
         serves=spec.serves,
         store_volume=spec.store_volume,
         snapshot=spec.snapshot,

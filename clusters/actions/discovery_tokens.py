@@ -7,8 +7,8 @@ from functools import partial
 
 from django.db import transaction
 
-from clusters.actions.asking import Asker, authorise
-from clusters.actions.ringing import ring_token
+from clusters.actions.asking import Actor, authorize
+from clusters.actions.ringing import enqueue_token_request
 from clusters.core.errors import (
     ConflictError,
     NotFoundError,
@@ -19,16 +19,16 @@ from clusters.core.errors import (
 from clusters.core.meeting import StoreProtocol
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import Text, say
-from clusters.core.topology import LARGEST_SIZE
+from clusters.core.topology import MAX_SIZE
 from clusters.models import DiscoveryToken, Store
 from clusters.models.discovery_token import TokenState
 
-LONGEST_WAIT = 2.0
-_LOOK_EVERY = 0.02
+MAX_WAIT_SECONDS = 2.0
+_POLL_SECONDS = 0.02
 
 
 def new_token(
-    asker: Asker,
+    asker: Actor,
     *,
     size: int,
     store: str = "",
@@ -43,14 +43,14 @@ def new_token(
     was asked: a store that listens at every address is reached by it too.
     """
     if not anonymous:
-        authorise(asker)
-    if not 1 <= size <= LARGEST_SIZE:
-        text = say("Choose a size from 1 to {most}.", most=LARGEST_SIZE)
+        authorize(asker)
+    if not 1 <= size <= MAX_SIZE:
+        text = say("Choose a size from 1 to {most}.", most=MAX_SIZE)
         raise SpecError([Problem(field="size", code="size_invalid", text=text)])
-    chosen = _store(store, anonymous=anonymous)
+    chosen = _choose_store(store, anonymous=anonymous)
     with transaction.atomic():
         token = DiscoveryToken.objects.create(
-            mode=_mode(chosen),
+            mode=_get_bootstrap_mode(chosen),
             store=chosen,
             place=chosen.name,
             size=size,
@@ -58,13 +58,13 @@ def new_token(
             reached_as=reached_as,
             created_by=asker.user,
         )
-        transaction.on_commit(partial(ring_token, token.pk))
-    return _ready(token)
+        transaction.on_commit(partial(enqueue_token_request, token.pk))
+    return _wait_for_token(token)
 
 
-def discard_token(asker: Asker, token_id: uuid.UUID) -> DiscoveryToken:
+def discard_token(asker: Actor, token_id: uuid.UUID) -> DiscoveryToken:
     """Burn a token that nobody uses: it is never offered again, and its keys go."""
-    authorise(asker)
+    authorize(asker)
     token = DiscoveryToken.objects.filter(pk=token_id).first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")
@@ -77,15 +77,15 @@ def discard_token(asker: Asker, token_id: uuid.UUID) -> DiscoveryToken:
             ),
             code="token_not_fresh",
         )
-    transaction.on_commit(partial(ring_token, token.pk))
+    transaction.on_commit(partial(enqueue_token_request, token.pk))
     token.refresh_from_db()
     return token
 
 
-def _ready(token: DiscoveryToken) -> DiscoveryToken:
-    give_up = time.monotonic() + LONGEST_WAIT
+def _wait_for_token(token: DiscoveryToken) -> DiscoveryToken:
+    give_up = time.monotonic() + MAX_WAIT_SECONDS
     while token.state == TokenState.ASKED and time.monotonic() < give_up:
-        threading.Event().wait(_LOOK_EVERY)
+        threading.Event().wait(_POLL_SECONDS)
         token.refresh_from_db()
     why = Text.from_json(token.problem) or say("No worker responded in time.")
     # Nobody waits for it any more; a worker that comes later is not to make it.
@@ -103,7 +103,7 @@ def _ready(token: DiscoveryToken) -> DiscoveryToken:
     )
 
 
-def _store(name: str, *, anonymous: bool) -> Store:
+def _choose_store(name: str, *, anonymous: bool) -> Store:
     rows = Store.objects.filter(cluster__isnull=False).select_related("observation")
     named = {"name": name} if name else {"protocol": StoreProtocol.V2}
     rows = rows.filter(**named)
@@ -126,6 +126,6 @@ def _is_usable(store: Store) -> bool:
     return seen is not None and seen.status == "usable"
 
 
-def _mode(store: Store) -> str:
+def _get_bootstrap_mode(store: Store) -> str:
     is_v2 = store.protocol == StoreProtocol.V2
     return BootstrapMode.DISCOVERY_V2 if is_v2 else BootstrapMode.DISCOVERY_V3

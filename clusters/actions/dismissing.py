@@ -5,33 +5,35 @@ import uuid
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
-from clusters.actions.asking import Asker, authorise
-from clusters.actions.operations import find
+from clusters.actions.asking import Actor, authorize
+from clusters.actions.operations import find_operation
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.models import Operation
-from clusters.models.operation import FAILURES
+from clusters.models.operation import FAILED_STATES
 
 
-def dismiss_failure(asker: Asker, operation_id: uuid.UUID) -> Operation:
+def dismiss_failure(asker: Actor, operation_id: uuid.UUID) -> Operation:
     """Of one operation; dismissing it twice is the same."""
-    authorise(asker)
-    operation = _failed(operation_id)
-    _undismissed().filter(pk=operation.pk).update(dismissed_at=Now())
+    authorize(asker)
+    operation = _get_failed_operation(operation_id)
+    _undismissed_failures().filter(pk=operation.pk).update(dismissed_at=Now())
     operation.refresh_from_db()
     return operation
 
 
-def dismiss_failures(asker: Asker, newest: uuid.UUID) -> int:
+def dismiss_failures(asker: Actor, newest: uuid.UUID) -> int:
     """Of all that had failed when `newest` did; how many. What failed since stays."""
-    authorise(asker)
-    seen = _undismissed().filter(finished_at__lte=_failed(newest).finished_at)
+    authorize(asker)
+    seen = _undismissed_failures().filter(
+        finished_at__lte=_get_failed_operation(newest).finished_at
+    )
     return seen.update(dismissed_at=Now())
 
 
-def _failed(operation_id: uuid.UUID) -> Operation:
-    operation = find(operation_id)
-    if operation.state not in FAILURES:
+def _get_failed_operation(operation_id: uuid.UUID) -> Operation:
+    operation = find_operation(operation_id)
+    if operation.state not in FAILED_STATES:
         raise ConflictError(
             say(
                 "Only a failed operation can be dismissed; this one is {state}.",
@@ -42,5 +44,5 @@ def _failed(operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-def _undismissed() -> QuerySet[Operation]:
-    return Operation.objects.filter(state__in=FAILURES, dismissed_at=None)
+def _undismissed_failures() -> QuerySet[Operation]:
+    return Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)

@@ -9,18 +9,18 @@ from clusters.models import Cluster, Observation
 def find_cluster(name: str) -> Cluster:
     cluster = Cluster.objects.filter(name=name).first()
     if cluster is None:
-        raise no_such_cluster(name)
+        raise cluster_not_found_error(name)
     return cluster
 
 
-def no_such_cluster(name: str) -> NotFoundError:
+def cluster_not_found_error(name: str) -> NotFoundError:
     return NotFoundError(
         say("There is no cluster named {name}.", name=name[:60]),
         code="no_such_cluster",
     )
 
 
-def refuse_outdated(cluster: Cluster, kind: str) -> None:
+def require_current_definition(cluster: Cluster, kind: str) -> None:
     """ConflictError if the last check found the definition outdated. The worker checks
     again before it changes anything."""
     found = Observation.outdated(cluster)
@@ -28,7 +28,7 @@ def refuse_outdated(cluster: Cluster, kind: str) -> None:
         raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
 
 
-def refuse_old(cluster: Cluster, generation: int | None) -> None:
+def require_generation(cluster: Cluster, generation: int | None) -> None:
     """ConflictError when the definition is not the one that was shown."""
     if generation is not None and generation != cluster.generation:
         raise ConflictError(

@@ -6,8 +6,8 @@ import time
 from django.db import connection
 from django.db.models.functions import Now
 
-from clusters.actions.asking import active_operation
-from clusters.actions.ringing import has_external_broker, ring_cluster
+from clusters.actions.asking import get_active_operation
+from clusters.actions.ringing import enqueue_cluster_check, has_external_broker
 from clusters.models import Cluster, Observation
 
 # An observation takes about one second when members do not answer.
@@ -27,11 +27,11 @@ def refresh_observation(name: str) -> bool:
     """
     if connection.in_atomic_block or not has_external_broker():
         return False
-    running = active_operation(name)
+    running = get_active_operation(name)
     if running is not None and running.rules.pauses_health_checks:
         return False
     found = Cluster.objects.filter(name=name).values_list("pk", Now()).first()
-    if found is None or not ring_cluster(found[0]):
+    if found is None or not enqueue_cluster_check(found[0]):
         return False
     cluster_id, now = found
     deadline = time.monotonic() + TIMEOUT_SECONDS

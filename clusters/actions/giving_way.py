@@ -8,18 +8,18 @@ from django.db import IntegrityError, transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.actions.asking import Asker, changed_meanwhile, start
+from clusters.actions.asking import Actor, concurrent_change_error, start_operation
 from clusters.actions.finding import find_cluster
 from clusters.core.text import say
 from clusters.models import Cluster, Event, Operation, StepRecord
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE, Kind, State, Via
-from clusters.models.step import OPEN, StepState
+from clusters.models.event import LogLine
+from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState, Via
+from clusters.models.step import OPEN_STEP_STATES, StepState
 
 
-def start_instead(
-    asker: Asker,
-    kind: Kind,
+def start_preempting(
+    asker: Actor,
+    kind: OperationKind,
     cluster: Cluster,
     request: Mapping[str, Any],
     running: Operation | None,
@@ -27,17 +27,17 @@ def start_instead(
     """Write an operation in place of the one that runs, if that gives way."""
     try:
         with transaction.atomic():
-            free_at = give_way(asker, running) if running is not None else None
-            operation = start(asker, kind, cluster, request)
+            free_at = preempt_operation(asker, running) if running is not None else None
+            operation = start_operation(asker, kind, cluster, request)
             if free_at is not None:
                 Operation.objects.filter(pk=operation.pk).update(next_run_at=free_at)
     except IntegrityError as error:  # a delete ended just now
         find_cluster(cluster.name)
-        raise changed_meanwhile(cluster.name) from error
+        raise concurrent_change_error(cluster.name) from error
     return operation
 
 
-def give_way(asker: Asker, running: Operation) -> datetime | None:
+def preempt_operation(asker: Actor, running: Operation) -> datetime | None:
     """End a repair of the panel's own, inside the transaction of what comes instead.
 
     Its worker, if it has one, finds its fence gone before its next call. The call that
@@ -47,12 +47,12 @@ def give_way(asker: Asker, running: Operation) -> datetime | None:
     if running.via != Via.PANEL or not running.rules.is_preemptible:
         return None
     # A worker may take it, or end it, at this very moment.
-    rows = Operation.objects.filter(pk=running.pk, state__in=ACTIVE)
+    rows = Operation.objects.filter(pk=running.pk, state__in=ACTIVE_STATES)
     now = rows.select_for_update().first()
     if now is None:
         return None
     rows.update(
-        state=State.CANCELLED,
+        state=OperationState.CANCELLED,
         code="cancelled",
         explanation=say("{who} cancelled it.", who=asker.name).as_json(),
         cancel_requested_at=Now(),
@@ -63,21 +63,21 @@ def give_way(asker: Asker, running: Operation) -> datetime | None:
         finished_at=Now(),
         last_event=F("last_event") + 2,
     )
-    _tell(asker, now)
+    _record_cancellation(asker, now)
     return now.lease_until if now.owner else None
 
 
-def _tell(asker: Asker, running: Operation) -> None:
-    steps = StepRecord.objects.filter(operation=running, state__in=OPEN)
+def _record_cancellation(asker: Actor, running: Operation) -> None:
+    steps = StepRecord.objects.filter(operation=running, state__in=OPEN_STEP_STATES)
     steps.update(state=StepState.CANCELLED)
     last = Operation.objects.values_list("last_event", flat=True).get(pk=running.pk)
     what = say("{kind} of {cluster}", kind=running.kind, cluster=running.cluster_name)
     why = say("{who} cancelled it.", who=asker.name)
-    state = State.CANCELLED.value
+    state = OperationState.CANCELLED.value
     ended = say("{what}: {state}. {why}", what=what, state=state, why=why)
     asked = say("{who} requested to cancel", who=asker.name)
     lines = [
-        Line(code="cancel_asked", text=asked),
-        Line(code=f"operation_{state}", text=ended),
+        LogLine(code="cancel_asked", text=asked),
+        LogLine(code=f"operation_{state}", text=ended),
     ]
     Event.write(running.pk, last, lines)

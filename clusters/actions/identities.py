@@ -2,23 +2,23 @@
 
 from django.db import transaction
 
-from clusters.actions.asking import Asker, authorise
+from clusters.actions.asking import Actor, authorize
 from clusters.actions.finding import find_cluster
 from clusters.actions.fresh_check import refresh_observation
 from clusters.core.errors import ConflictError
-from clusters.core.identity import known_id
-from clusters.core.reached import Reached
+from clusters.core.identity import as_hex_or_empty
+from clusters.core.reached import RevisionWatermark
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
 
 
-def accept_cluster_id(asker: Asker, name: str, *, cluster_id: str = "") -> Cluster:
+def accept_cluster_id(asker: Actor, name: str, *, cluster_id: str = "") -> Cluster:
     """Take what all members answer now for the cluster's own: their ID and their data.
 
     `cluster_id` is the one that a person was shown; without it the one that was last
     seen is taken. ConflictError when members do not answer with it.
     """
-    authorise(asker)
+    authorize(asker)
     refresh_observation(name)
     cluster = find_cluster(name)
     with transaction.atomic():  # no look writes back what it read before
@@ -28,14 +28,17 @@ def accept_cluster_id(asker: Asker, name: str, *, cluster_id: str = "") -> Clust
 
 
 def _accept(cluster: Cluster, seen: Observation, shown: str) -> None:
-    found, reached = seen.facts.get("found_id", ""), Reached.from_facts(seen.facts)
-    answered = found or (_own_id(cluster) if reached.fell_to else "")
+    found, reached = (
+        seen.facts.get("found_id", ""),
+        RevisionWatermark.from_facts(seen.facts),
+    )
+    answered = found or (_get_expected_id(cluster) if reached.fell_to else "")
     wanted = shown or answered
     if wanted and wanted == cluster.etcd_id and not reached.went_back:
         return  # accepted before
     if wanted != answered or not (found or reached.fell_to):
         raise ConflictError(
-            _why_not(cluster.name, answered),
+            _format_mismatch(cluster.name, answered),
             code="other_id_not_seen",
             advice=say("Reload the cluster, then try again."),
             extra={"found_id": found},
@@ -47,12 +50,12 @@ def _accept(cluster: Cluster, seen: Observation, shown: str) -> None:
     Observation.objects.filter(pk=seen.pk).update(facts=facts)
 
 
-def _own_id(cluster: Cluster) -> str:
+def _get_expected_id(cluster: Cluster) -> str:
     """As its page shows it."""
-    return cluster.etcd_id or known_id(cluster.to_spec().predicted_cluster_id())
+    return cluster.etcd_id or as_hex_or_empty(cluster.to_spec().predicted_cluster_id())
 
 
-def _why_not(name: str, found: str) -> Text:
+def _format_mismatch(name: str, found: str) -> Text:
     if not found:
         return say(
             "The members of {name} report neither a different cluster ID nor older "

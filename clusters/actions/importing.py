@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from clusters.actions.asking import Asker, authorise
+from clusters.actions.asking import Actor, authorize
 from clusters.actions.clusters import create_cluster
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
@@ -12,13 +12,13 @@ from clusters.queries.imports import ImportView
 
 
 def import_cluster(
-    asker: Asker, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
+    asker: Actor, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
 ) -> Operation:
     """Create what a file was understood to ask for (`queries.read_import`).
 
     SpecError with every problem of the file; nothing is written then.
     """
-    authorise(asker)
+    authorize(asker)
     if view.problems:
         raise SpecError(view.problems)
     if view.request is None:

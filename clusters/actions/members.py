@@ -7,30 +7,34 @@ from typing import Any
 from django.db import IntegrityError, transaction
 
 from clusters.actions.asking import (
-    Asker,
-    active_operation,
-    authorise,
-    changed_meanwhile,
-    once,
+    Actor,
+    authorize,
+    concurrent_change_error,
+    get_active_operation,
+    run_idempotent,
 )
-from clusters.actions.finding import find_cluster, refuse_old, refuse_outdated
+from clusters.actions.finding import (
+    find_cluster,
+    require_current_definition,
+    require_generation,
+)
 from clusters.actions.fresh_check import refresh_observation
-from clusters.actions.giving_way import start_instead
+from clusters.actions.giving_way import start_preempting
 from clusters.core.errors import ConflictError, Problem, SpecError
-from clusters.core.rules import unaccepted
+from clusters.core.rules import unaccepted_problems
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Operation, PortLease
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.queries.changes import MemberChange, member_change
-from clusters.queries.replacing import replacement
-from clusters.queries.wishes import Wish
+from clusters.queries.replacing import preview_replacement
+from clusters.queries.wishes import ChangeRequest
 
-_TRIES = 3
+_MAX_ATTEMPTS = 3
 
 
 def replace_member(
-    asker: Asker,
+    asker: Actor,
     name: str,
     member: str,
     *,
@@ -42,26 +46,28 @@ def replace_member(
 
     SpecError says what stands against it; a warning is allowed by its code in `accept`.
     """
-    authorise(asker)
+    authorize(asker)
     request = {"name": name, "member": member, "accept": sorted(accept)}
     ask = partial(_replace, asker, request, generation, previewed)
-    return once(asker, Kind.REPLACE, request, ask)
+    return run_idempotent(asker, OperationKind.REPLACE, request, ask)
 
 
 def _replace(
-    asker: Asker, request: dict[str, Any], generation: int | None, previewed: str
+    asker: Actor, request: dict[str, Any], generation: int | None, previewed: str
 ) -> Operation:
     refresh_observation(request["name"])
     cluster = find_cluster(request["name"])
-    refuse_old(cluster, generation)
-    refuse_outdated(cluster, Kind.REPLACE)
-    found = replacement(cluster.name, request["member"])
-    _refuse_other_plan(found.fingerprint, previewed)
-    if wrong := unaccepted(found.problems, request["accept"]):
+    require_generation(cluster, generation)
+    require_current_definition(cluster, OperationKind.REPLACE)
+    found = preview_replacement(cluster.name, request["member"])
+    _require_previewed_plan(found.fingerprint, previewed)
+    if wrong := unaccepted_problems(found.problems, request["accept"]):
         raise SpecError(wrong)
-    running = active_operation(cluster.name)
+    running = get_active_operation(cluster.name)
     with transaction.atomic():
-        operation = start_instead(asker, Kind.REPLACE, cluster, request, running)
+        operation = start_preempting(
+            asker, OperationKind.REPLACE, cluster, request, running
+        )
         operation.request = {
             **request,
             "member": found.member,
@@ -72,9 +78,9 @@ def _replace(
 
 
 def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
-    asker: Asker,
+    asker: Actor,
     name: str,
-    wish: Wish,
+    wish: ChangeRequest,
     *,
     accept: Collection[str] = (),
     confirm: str = "",
@@ -87,7 +93,7 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     quorum for a while and that was accepted. `previewed` is the fingerprint of the plan
     that the user saw; any other plan is refused with ConflictError.
     """
-    authorise(asker)
+    authorize(asker)
     request: dict[str, Any] = {
         "name": name,
         "member": wish.member,
@@ -114,14 +120,14 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
         generation=generation,
         previewed=previewed,
     )
-    return once(asker, wish.kind, request, ask)
+    return run_idempotent(asker, wish.kind, request, ask)
 
 
-def wish_of(operation: Operation) -> Wish:
+def get_change_request(operation: Operation) -> ChangeRequest:
     """What such an operation was asked for."""
     asked = operation.request
-    return Wish(
-        kind=Kind(operation.kind),
+    return ChangeRequest(
+        kind=OperationKind(operation.kind),
         member=asked.get("member", ""),
         name=asked.get("new_name", ""),
         size=asked.get("size", 0),
@@ -137,8 +143,8 @@ def wish_of(operation: Operation) -> Wish:
 
 
 def _change(
-    asker: Asker,
-    wish: Wish,
+    asker: Actor,
+    wish: ChangeRequest,
     request: dict[str, Any],
     *,
     confirm: str,
@@ -146,32 +152,36 @@ def _change(
     previewed: str,
 ) -> Operation:
     refresh_observation(request["name"])
-    for _ in range(_TRIES):
+    for _ in range(_MAX_ATTEMPTS):
         cluster = find_cluster(request["name"])
-        refuse_old(cluster, generation)
-        refuse_outdated(cluster, wish.kind)
+        require_generation(cluster, generation)
+        require_current_definition(cluster, wish.kind)
         found = member_change(cluster.name, wish)
-        if wrong := unaccepted(found.problems, request["accept"]):
+        if wrong := unaccepted_problems(found.problems, request["accept"]):
             raise SpecError(wrong)
-        _refuse_other_plan(found.fingerprint, previewed)
+        _require_previewed_plan(found.fingerprint, previewed)
         # A member that was given by its ID may be confirmed by that ID.
         is_same = found.word == found.member and confirm == wish.member
-        _refuse_unconfirmed(found, found.word if is_same else confirm)
+        _require_confirmation(found, found.word if is_same else confirm)
         try:
             with transaction.atomic():
                 return _start(asker, cluster, found, request)
         except IntegrityError:  # somebody took one of the ports just now
             continue
-    raise changed_meanwhile(request["name"])
+    raise concurrent_change_error(request["name"])
 
 
 def _start(
-    asker: Asker, cluster: Cluster, found: MemberChange, request: dict[str, Any]
+    asker: Actor, cluster: Cluster, found: MemberChange, request: dict[str, Any]
 ) -> Operation:
-    running = active_operation(cluster.name)
-    operation = start_instead(asker, Kind(found.kind), cluster, request, running)
-    _write(cluster, found.newcomers)
-    if found.kind == Kind.START:  # from now on the panel brings it back as any other
+    running = get_active_operation(cluster.name)
+    operation = start_preempting(
+        asker, OperationKind(found.kind), cluster, request, running
+    )
+    _save_new_members(cluster, found.newcomers)
+    if (
+        found.kind == OperationKind.START
+    ):  # from now on the panel brings it back as any other
         rows = Member.objects.filter(cluster=cluster, name=found.member)
         rows.update(stopped_by="", stopped_at=None)
     operation.request = {
@@ -184,7 +194,7 @@ def _start(
     return operation
 
 
-def _refuse_other_plan(fingerprint: str, previewed: str) -> None:
+def _require_previewed_plan(fingerprint: str, previewed: str) -> None:
     if previewed and previewed != fingerprint:
         raise ConflictError(
             say("Nothing was changed: the plan differs from the one you were shown."),
@@ -193,14 +203,14 @@ def _refuse_other_plan(fingerprint: str, previewed: str) -> None:
         )
 
 
-def _refuse_unconfirmed(found: MemberChange, confirm: str) -> None:
+def _require_confirmation(found: MemberChange, confirm: str) -> None:
     if not found.word or confirm == found.word:
         return
     text = say("Type {name} to confirm.", name=found.word)
     raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
 
 
-def _write(cluster: Cluster, newcomers: Collection[MemberSpec]) -> None:
+def _save_new_members(cluster: Cluster, newcomers: Collection[MemberSpec]) -> None:
     """Members that are to join, with the ports that are lent to them."""
     names = {member.host for member in newcomers}
     rows = Host.objects.filter(name__in=names).order_by("pk").select_for_update()

@@ -2,12 +2,12 @@
 
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
-from clusters.queries.stores import needed_by
+from clusters.queries.stores import dependent_clusters
 
 
-def refuse_needed(name: str) -> None:
+def require_store_unused(name: str) -> None:
     """Raise ConflictError while a bootstrap needs the store."""
-    clusters = needed_by(name)
+    clusters = dependent_clusters(name)
     if clusters:
         raise ConflictError(
             say(

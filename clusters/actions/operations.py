@@ -6,27 +6,34 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.actions.asking import Asker, authorise
-from clusters.actions.ringing import ring_operation
+from clusters.actions.asking import Actor, authorize
+from clusters.actions.ringing import enqueue_operation
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.text import say
 from clusters.models import Event, Operation
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE, State
+from clusters.models.event import LogLine
+from clusters.models.operation import ACTIVE_STATES, OperationState
 
-UNFINISHED = (State.FAILED, State.REJECTED, State.CANCELLED, State.NEEDS_OPERATOR)
+UNFINISHED_STATES = (
+    OperationState.FAILED,
+    OperationState.REJECTED,
+    OperationState.CANCELLED,
+    OperationState.NEEDS_OPERATOR,
+)
 
 
-def cancel_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
+def cancel_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
     """Ask for an end at the next step border; asking twice is the same."""
-    authorise(asker)
-    return cancel(asker, find(operation_id))
+    authorize(asker)
+    return request_cancellation(asker, find_operation(operation_id))
 
 
-def cancel(asker: Asker, operation: Operation, *, removes: bool = False) -> Operation:
+def request_cancellation(
+    asker: Actor, operation: Operation, *, removes: bool = False
+) -> Operation:
     """The same, for an operation in hand; `removes`: all that its cluster has goes."""
     with transaction.atomic():
-        active = Operation.objects.filter(pk=operation.pk, state__in=ACTIVE)
+        active = Operation.objects.filter(pk=operation.pk, state__in=ACTIVE_STATES)
         if removes:
             active.update(removes=True)
         fresh = active.filter(cancel_requested_at=None)
@@ -40,18 +47,18 @@ def cancel(asker: Asker, operation: Operation, *, removes: bool = False) -> Oper
         operation.refresh_from_db()
         if asked:
             text = say("{who} requested to cancel", who=asker.name)
-            line = Line(code="cancel_asked", text=text)
+            line = LogLine(code="cancel_asked", text=text)
             Event.write(operation.pk, operation.last_event, [line])
     if operation.is_over and not operation.cancel_requested_at:
         raise ConflictError(
             say("The operation has already ended: {state}.", state=operation.state),
             code="operation_over",
         )
-    transaction.on_commit(lambda: ring_operation(operation.pk))
+    transaction.on_commit(lambda: enqueue_operation(operation.pk))
     return operation
 
 
-def find(operation_id: uuid.UUID) -> Operation:
+def find_operation(operation_id: uuid.UUID) -> Operation:
     operation = Operation.objects.filter(pk=operation_id).first()
     if operation is None:
         raise NotFoundError(

@@ -9,36 +9,36 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.actions.asking import Asker, authorise
-from clusters.actions.operations import find
-from clusters.actions.ringing import ring_operation
+from clusters.actions.asking import Actor, authorize
+from clusters.actions.operations import find_operation
+from clusters.actions.ringing import enqueue_operation
 from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
 from clusters.models import Event, Operation
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE
-from clusters.models.step import StepState, begin_anew, course_of
+from clusters.models.event import LogLine
+from clusters.models.operation import ACTIVE_STATES
+from clusters.models.step import StepState, get_rolling_progress, reset_turn
 
 
-def pause_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
+def pause_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
     """Ask for a stop before the next member; asking twice is the same."""
-    authorise(asker)
+    authorize(asker)
     with transaction.atomic():
-        operation = _locked(operation_id)
+        operation = _lock_active_operation(operation_id)
         if not operation.pause_actor:
-            _refuse_unpausable(operation)
+            _require_pausable(operation)
             text = say("{who} requested to pause", who=asker.name)
-            line = Line(code="pause_asked", text=text)
-            _write(operation, line, pause_actor=asker.name)
+            line = LogLine(code="pause_asked", text=text)
+            _update_and_enqueue(operation, line, pause_actor=asker.name)
     return operation
 
 
-def resume_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
+def resume_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
     """Let it go on, with all its time again. A member that did not come back gets its
     turn once more."""
-    authorise(asker)
+    authorize(asker)
     with transaction.atomic():
-        operation = _locked(operation_id)
+        operation = _lock_active_operation(operation_id)
         if operation.takes_back:
             raise ConflictError(
                 say("A member is being rolled back."),
@@ -50,32 +50,32 @@ def resume_operation(asker: Asker, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-def take_member_back(
-    asker: Asker, operation_id: uuid.UUID, *, member: str = ""
+def roll_back_member(
+    asker: Actor, operation_id: uuid.UUID, *, member: str = ""
 ) -> Operation:
     """Let the latest member be as it was before its turn; then it is paused again.
 
     `member` is the one that the user was shown; no other is rolled back.
     """
-    authorise(asker)
+    authorize(asker)
     with transaction.atomic():
-        operation = _locked(operation_id)
+        operation = _lock_active_operation(operation_id)
         if not operation.takes_back:
-            _refuse_unreturnable(operation)
-            _refuse_other_member(operation, member)
+            _require_member_rollback(operation)
+            _require_latest_member(operation, member)
             text = say("{who} requested to roll back a member", who=asker.name)
-            line = Line(code="take_back_asked", text=text)
+            line = LogLine(code="take_back_asked", text=text)
             changes = {"pause_actor": asker.name, "paused_at": None}
-            _write(operation, line, takes_back=True, **changes)
+            _update_and_enqueue(operation, line, takes_back=True, **changes)
     return operation
 
 
-def _locked(operation_id: uuid.UUID) -> Operation:
+def _lock_active_operation(operation_id: uuid.UUID) -> Operation:
     """Nobody changes it meanwhile, neither its worker nor another person."""
-    rows = Operation.objects.select_for_update().filter(state__in=ACTIVE)
+    rows = Operation.objects.select_for_update().filter(state__in=ACTIVE_STATES)
     operation = rows.filter(pk=operation_id).first()
     if operation is None:
-        state = find(operation_id).state
+        state = find_operation(operation_id).state
         raise ConflictError(
             say("The operation has already ended: {state}.", state=state),
             code="operation_over",
@@ -83,15 +83,15 @@ def _locked(operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-def _refuse_unpausable(operation: Operation) -> None:
+def _require_pausable(operation: Operation) -> None:
     if not operation.rules.progress_message:
-        raise _cannot_pause(say("Only rolling operations can be paused."))
+        raise _cannot_pause_error(say("Only rolling operations can be paused."))
     if operation.ending or operation.cancel_requested_at:
-        raise _cannot_pause(say("The operation is already being rolled back."))
-    course = course_of(operation)
+        raise _cannot_pause_error(say("The operation is already being rolled back."))
+    course = get_rolling_progress(operation)
     if course.turns and course.next is None:
         name = course.turns[-1].member
-        raise _cannot_pause(
+        raise _cannot_pause_error(
             say(
                 "{name} is the last member, and its change has already started.",
                 name=name,
@@ -99,11 +99,11 @@ def _refuse_unpausable(operation: Operation) -> None:
         )
 
 
-def _cannot_pause(why: Text) -> ConflictError:
+def _cannot_pause_error(why: Text) -> ConflictError:
     return ConflictError(why, code="cannot_pause")
 
 
-def _refuse_unreturnable(operation: Operation) -> None:
+def _require_member_rollback(operation: Operation) -> None:
     way_back = operation.rules.rollback
     if operation.paused_at is None:
         raise ConflictError(
@@ -114,7 +114,7 @@ def _refuse_unreturnable(operation: Operation) -> None:
     if (
         way_back is None
         or way_back.turn_target is None
-        or not course_of(operation).latest
+        or not get_rolling_progress(operation).latest
     ):
         raise ConflictError(
             say("No member can be rolled back individually."),
@@ -123,8 +123,8 @@ def _refuse_unreturnable(operation: Operation) -> None:
         )
 
 
-def _refuse_other_member(operation: Operation, member: str) -> None:
-    latest = course_of(operation).latest
+def _require_latest_member(operation: Operation, member: str) -> None:
+    latest = get_rolling_progress(operation).latest
     if member and latest and latest.member != member:
         raise ConflictError(
             say("{name} is no longer the member that was changed last.", name=member),
@@ -133,7 +133,7 @@ def _refuse_other_member(operation: Operation, member: str) -> None:
         )
 
 
-def _resume(asker: Asker, operation: Operation) -> None:
+def _resume(asker: Actor, operation: Operation) -> None:
     changes: dict[str, Any] = {"pause_actor": ""}
     if operation.paused_at is not None:
         minutes = operation.rules.deadline_minutes
@@ -146,17 +146,17 @@ def _resume(asker: Asker, operation: Operation) -> None:
             "evidence": [],
             "remedy": "",
         }
-        stuck = course_of(operation).active_turn
+        stuck = get_rolling_progress(operation).active_turn
         if stuck and operation.steps.filter(state=StepState.FAILED).exists():
-            begin_anew(operation, stuck)
+            reset_turn(operation, stuck)
     text = say("{who} resumed it", who=asker.name)
-    _write(operation, Line(code="resumed", text=text), **changes)
+    _update_and_enqueue(operation, LogLine(code="resumed", text=text), **changes)
 
 
-def _write(operation: Operation, line: Line, **changes: Any) -> None:
+def _update_and_enqueue(operation: Operation, line: LogLine, **changes: Any) -> None:
     """Change the row and its log, and let a worker look at it."""
     changes |= {"next_run_at": Now(), "last_event": F("last_event") + 1}
     Operation.objects.filter(pk=operation.pk).update(**changes)
     operation.refresh_from_db()
     Event.write(operation.pk, operation.last_event, [line])
-    transaction.on_commit(partial(ring_operation, operation.pk))
+    transaction.on_commit(partial(enqueue_operation, operation.pk))

@@ -8,44 +8,56 @@ from typing import Any
 
 from django.db import transaction
 
-from clusters.actions.asking import Asker, active_operation, authorise, once
-from clusters.actions.finding import find_cluster, refuse_outdated
+from clusters.actions.asking import (
+    Actor,
+    authorize,
+    get_active_operation,
+    run_idempotent,
+)
+from clusters.actions.finding import find_cluster, require_current_definition
 from clusters.actions.fresh_check import refresh_observation
-from clusters.actions.giving_way import start_instead
-from clusters.actions.trials import try_uploaded
+from clusters.actions.giving_way import start_preempting
+from clusters.actions.trials import verify_uploaded_snapshot
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.member_rules import BREAKS_QUORUM
 from clusters.core.plan import StepKind
-from clusters.core.plan.restoring import EARLIER
-from clusters.core.rules import unaccepted
+from clusters.core.plan.restoring import PRE_RESTORE_DATA
+from clusters.core.rules import unaccepted_problems
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
-from clusters.queries.recovering import recovery
+from clusters.queries.recovering import preview_recovery
 from clusters.queries.restoring import (
-    away_problems,
-    cluster_of,
     in_place_problems,
+    snapshot_cluster,
+    unreachable_host_problems,
 )
-from clusters.queries.snapshots import kept_snapshot
-from clusters.queries.undo import earlier_of, undo_problems, unsaved_earlier
+from clusters.queries.snapshots import get_snapshot
+from clusters.queries.undo import (
+    find_pre_restore_data,
+    save_pre_restore_request,
+    undo_problems,
+)
 
 
-def prove_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Operation:
+def verify_snapshot(asker: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     """Restore it on trial, and compare it with what its cluster held."""
-    authorise(asker)
-    row = kept_snapshot(snapshot_id)
+    authorize(asker)
+    row = get_snapshot(snapshot_id)
     if row.manifest.get("uploaded"):
-        return try_uploaded(asker, row)
-    request = {"name": cluster_of(row).name, "snapshot": row.key}
-    return once(
-        asker, Kind.PROVE, request, partial(_start, asker, Kind.PROVE, request, {})
+        return verify_uploaded_snapshot(asker, row)
+    request = {"name": snapshot_cluster(row).name, "snapshot": row.key}
+    return run_idempotent(
+        asker,
+        OperationKind.PROVE,
+        request,
+        partial(_start, asker, OperationKind.PROVE, request, {}),
     )
 
 
 def restore_in_place(
-    asker: Asker,
+    asker: Actor,
     snapshot_id: uuid.UUID | str,
     *,
     confirm: str,
@@ -56,10 +68,10 @@ def restore_in_place(
 
     Its current data is saved as a snapshot, which `undo_restore` restores.
     """
-    authorise(asker)
-    row = kept_snapshot(snapshot_id)
-    name = cluster_of(row).name
-    _refuse_unconfirmed(name, confirm)
+    authorize(asker)
+    row = get_snapshot(snapshot_id)
+    name = snapshot_cluster(row).name
+    _require_confirmation(name, confirm)
     request = {
         "name": name,
         "snapshot": row.key,
@@ -70,17 +82,22 @@ def restore_in_place(
     def ask() -> Operation:
         refresh_observation(name)
         cluster = find_cluster(name)
-        refuse_outdated(cluster, Kind.RESTORE)
-        problems = (*in_place_problems(cluster, row), *away_problems(cluster))
-        if wrong := unaccepted(problems, accept):
+        require_current_definition(cluster, OperationKind.RESTORE)
+        problems = (
+            *in_place_problems(cluster, row),
+            *unreachable_host_problems(cluster),
+        )
+        if wrong := unaccepted_problems(problems, accept):
             raise SpecError(wrong)
-        return _start(asker, Kind.RESTORE, request, _restore_choices(cluster))
+        return _start(
+            asker, OperationKind.RESTORE, request, _build_restore_params(cluster)
+        )
 
-    return once(asker, Kind.RESTORE, request, ask)
+    return run_idempotent(asker, OperationKind.RESTORE, request, ask)
 
 
 def undo_restore(
-    asker: Asker,
+    asker: Actor,
     name: str,
     *,
     confirm: str,
@@ -92,8 +109,8 @@ def undo_restore(
 
     `shown` is the ISO time of the restore that the user saw and confirmed.
     """
-    authorise(asker)
-    _refuse_unconfirmed(find_cluster(name).name, confirm)
+    authorize(asker)
+    _require_confirmation(find_cluster(name).name, confirm)
     request = {
         "name": name,
         "undo": True,
@@ -104,8 +121,8 @@ def undo_restore(
     def ask() -> Operation:
         refresh_observation(name)
         cluster = find_cluster(name)
-        refuse_outdated(cluster, Kind.RESTORE)
-        earlier = earlier_of(cluster)
+        require_current_definition(cluster, OperationKind.RESTORE)
+        earlier = find_pre_restore_data(cluster)
         if earlier and shown not in {"", earlier.since.isoformat()}:
             raise ConflictError(
                 say("{name} was restored again in the meantime.", name=name),
@@ -115,17 +132,17 @@ def undo_restore(
                     "again."
                 ),
             )
-        if wrong := unaccepted(tuple(undo_problems(name)), accept):
+        if wrong := unaccepted_problems(tuple(undo_problems(name)), accept):
             raise SpecError(wrong)
-        key = earlier.snapshot.key if earlier and earlier.snapshot else EARLIER
-        chosen = {**_restore_choices(cluster), "snapshot": key}
-        return _start(asker, Kind.RESTORE, request, chosen)
+        key = earlier.snapshot.key if earlier and earlier.snapshot else PRE_RESTORE_DATA
+        chosen = {**_build_restore_params(cluster), "snapshot": key}
+        return _start(asker, OperationKind.RESTORE, request, chosen)
 
-    return once(asker, Kind.RESTORE, request, ask)
+    return run_idempotent(asker, OperationKind.RESTORE, request, ask)
 
 
 def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywords)
-    asker: Asker,
+    asker: Actor,
     name: str,
     *,
     confirm: str,
@@ -140,7 +157,7 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     Members whose host is away go to the `hosts` in turn, or where the panel chooses.
     `shown` is the `fingerprint` of the recovery that the user saw and confirmed.
     """
-    authorise(asker)
+    authorize(asker)
     cluster = find_cluster(name)
     request: dict[str, Any] = {
         "name": cluster.name,
@@ -150,11 +167,11 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     }
 
     def ask() -> Operation:
-        _refuse_unconfirmed(cluster.name, confirm)
+        _require_confirmation(cluster.name, confirm)
         refresh_observation(cluster.name)
-        refuse_outdated(cluster, Kind.RECOVER)
-        found = recovery(cluster.name, hosts)
-        if wrong := unaccepted(found.problems, accept):
+        require_current_definition(cluster, OperationKind.RECOVER)
+        found = preview_recovery(cluster.name, hosts)
+        if wrong := unaccepted_problems(found.problems, accept):
             raise SpecError(wrong)
         if shown not in {"", found.fingerprint}:
             raise ConflictError(
@@ -167,13 +184,13 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
             )
         # The clock of a new host is no reason to stay without a cluster.
         accepted = [*request["accept"], "clock_differs"]
-        chosen = {**_restore_choices(cluster), **found.request, "accept": accepted}
-        return _start(asker, Kind.RECOVER, request, chosen)
+        chosen = {**_build_restore_params(cluster), **found.request, "accept": accepted}
+        return _start(asker, OperationKind.RECOVER, request, chosen)
 
-    return once(asker, Kind.RECOVER, request, ask)
+    return run_idempotent(asker, OperationKind.RECOVER, request, ask)
 
 
-def retry_restore(asker: Asker, old: Operation, cluster: Cluster) -> Operation:
+def retry_restore(asker: Actor, old: Operation, cluster: Cluster) -> Operation:
     """Repeat a restore, undo or recovery, checked against the cluster as it is now."""
     steps = old.steps.filter(started_at__isnull=False)
     later = StepRecord.objects.filter(
@@ -194,36 +211,36 @@ def retry_restore(asker: Asker, old: Operation, cluster: Cluster) -> Operation:
     request = dict(old.request)
     if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
         problems = tuple(in_place_problems(cluster, row))
-        if wrong := unaccepted(problems, request["accept"]):
+        if wrong := unaccepted_problems(problems, request["accept"]):
             raise SpecError(wrong)
     # Volumes that a member has run on are never overwritten.
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
-    chosen = _restore_choices(cluster) if has_run else {}
-    return _start(asker, Kind(old.kind), request, chosen)
+    chosen = _build_restore_params(cluster) if has_run else {}
+    return _start(asker, OperationKind(old.kind), request, chosen)
 
 
-def _restore_choices(cluster: Cluster) -> dict[str, Any]:
+def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
     """`mark` is the suffix of the new volumes and of the new cluster token."""
-    return {"mark": secrets.token_hex(3), **unsaved_earlier(cluster)}
+    return {"mark": secrets.token_hex(3), **save_pre_restore_request(cluster)}
 
 
 def _start(
-    asker: Asker,
-    kind: Kind,
+    asker: Actor,
+    kind: OperationKind,
     request: Mapping[str, Any],
     chosen: Mapping[str, Any],
 ) -> Operation:
     """`chosen` is added after hashing, so that equal requests have equal hashes."""
     cluster: Cluster = find_cluster(request["name"])
     with transaction.atomic():
-        running = active_operation(cluster.name)
-        operation = start_instead(asker, kind, cluster, request, running)
+        running = get_active_operation(cluster.name)
+        operation = start_preempting(asker, kind, cluster, request, running)
         operation.request = {**request, **chosen}
         operation.save(update_fields=["request"])
     return operation
 
 
-def _refuse_unconfirmed(name: str, confirm: str) -> None:
+def _require_confirmation(name: str, confirm: str) -> None:
     if confirm != name:
         text = say(
             "Type {name} to confirm: all clients must reconnect and resync.", name=name

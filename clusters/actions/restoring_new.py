@@ -6,22 +6,22 @@ from dataclasses import replace
 
 from django.db import transaction
 
-from clusters.actions.asking import Asker, authorise
+from clusters.actions.asking import Actor, authorize
 from clusters.actions.clusters import create_cluster
-from clusters.core.default_host import with_host
+from clusters.core.default_host import with_default_host
 from clusters.core.errors import SpecError
 from clusters.core.request import ClusterRequest
 from clusters.core.restore_settings import UNCHANGED, RestoreSettings, snapshot_problems
 from clusters.core.snapshots import Manifest
 from clusters.core.version_choice import with_full_version
 from clusters.models import Cluster, Operation, Snapshot
-from clusters.queries.offers import host_offers
-from clusters.queries.restoring_new import request_like
-from clusters.queries.snapshots import kept_snapshot
+from clusters.queries.offers import host_candidates
+from clusters.queries.restoring_new import request_from_snapshot
+from clusters.queries.snapshots import get_snapshot
 
 
 def restore_as_new(
-    asker: Asker,
+    asker: Actor,
     snapshot_id: uuid.UUID | str,
     name: str,
     *,
@@ -33,26 +33,28 @@ def restore_as_new(
 
     Without `hosts` it goes to the same ones; if one is gone, to the first usable one.
     """
-    authorise(asker)
-    row = kept_snapshot(snapshot_id)
-    default = request_like(row, name, hosts, accept)
-    request = _resolved(settings, default).apply(default)
+    authorize(asker)
+    row = get_snapshot(snapshot_id)
+    default = request_from_snapshot(row, name, hosts, accept)
+    request = _resolve_version(settings, default).apply(default)
     if problems := tuple(snapshot_problems(request, Manifest.from_json(row.manifest))):
         raise SpecError(problems)
     with transaction.atomic():
         operation = create_cluster(asker, request)
-        _keep_login(operation, row)
+        _copy_credentials(operation, row)
     return operation
 
 
-def _resolved(settings: RestoreSettings, default: ClusterRequest) -> RestoreSettings:
+def _resolve_version(
+    settings: RestoreSettings, default: ClusterRequest
+) -> RestoreSettings:
     """Resolve a version such as 3.6, so that it can be compared with the snapshot's."""
-    offers = host_offers()
-    placed = with_host(replace(default, version=settings.version), offers)
+    offers = host_candidates()
+    placed = with_default_host(replace(default, version=settings.version), offers)
     return replace(settings, version=with_full_version(placed, offers).version)
 
 
-def _keep_login(operation: Operation, row: Snapshot) -> None:
+def _copy_credentials(operation: Operation, row: Snapshot) -> None:
     """Its users are those of the snapshot, so the old cluster's login fits there."""
     old = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
     known = {str(pk): kept for pk, kept in old.values_list("pk", "sealed_login")}

@@ -5,11 +5,17 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
-from clusters.actions.asking import Asker, authorise, key_reused, once, start
+from clusters.actions.asking import (
+    Actor,
+    authorize,
+    key_reused_error,
+    run_idempotent,
+    start_operation,
+)
 from clusters.actions.clusters import create_cluster, delete_cluster
-from clusters.actions.members import change_members, replace_member, wish_of
-from clusters.actions.operations import UNFINISHED, find
-from clusters.actions.restoring import prove_snapshot, retry_restore
+from clusters.actions.members import change_members, get_change_request, replace_member
+from clusters.actions.operations import UNFINISHED_STATES, find_operation
+from clusters.actions.restoring import retry_restore, verify_snapshot
 from clusters.core.errors import ConflictError
 from clusters.core.member_rules import BREAKS_QUORUM
 from clusters.core.plan import StepKind
@@ -17,14 +23,14 @@ from clusters.core.request import ClusterRequest
 from clusters.core.spec import BY_REGISTRY
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
-from clusters.models.operation import Kind, State
+from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import is_applied
 from clusters.queries.operations import stopped_at_snapshot
-from clusters.queries.wishes import Wish
+from clusters.queries.wishes import ChangeRequest
 
 
 def retry_operation(
-    asker: Asker, operation_id: uuid.UUID, *, snapshot: bool = True
+    asker: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
 ) -> Operation:
     """A new operation, with a new look at the world and a plan of what is missing.
 
@@ -32,9 +38,9 @@ def retry_operation(
     kept is gone on with. A cluster that took the name since is not touched.
     `snapshot=False` goes on without the safety snapshot at which it stopped.
     """
-    authorise(asker)
-    old = find(operation_id)
-    if old.state not in {*UNFINISHED, State.ERRORED}:
+    authorize(asker)
+    old = find_operation(operation_id)
+    if old.state not in {*UNFINISHED_STATES, OperationState.ERRORED}:
         raise ConflictError(
             say(
                 "Only an operation that did not succeed can be retried; this one is "
@@ -44,18 +50,22 @@ def retry_operation(
             code="nothing_to_retry",
         )
     if asker.key and (asker.name, asker.key) == (old.actor_name, old.idempotency_key):
-        raise key_reused()  # or it would be answered with the old one
-    kind = Kind(old.kind)
-    if old.cluster is not None and kind != Kind.FREE_SPACE and is_applied(old):
+        raise key_reused_error()  # or it would be answered with the old one
+    kind = OperationKind(old.kind)
+    if old.cluster is not None and kind != OperationKind.FREE_SPACE and is_applied(old):
         # Repeating a restore would discard writes; only its check is missing.
-        return change_members(asker, old.cluster_name, Wish(kind=Kind.CLEAR_ALARMS))
+        return change_members(
+            asker, old.cluster_name, ChangeRequest(kind=OperationKind.CLEAR_ALARMS)
+        )
     if not snapshot:
-        _refuse_skipping(old)
-        return _again(asker, kind, old, snapshot=False)
-    return once(asker, kind, old.request, partial(_again, asker, kind, old))
+        _require_skippable_snapshot(old)
+        return _resubmit(asker, kind, old, snapshot=False)
+    return run_idempotent(
+        asker, kind, old.request, partial(_resubmit, asker, kind, old)
+    )
 
 
-def _refuse_skipping(old: Operation) -> None:
+def _require_skippable_snapshot(old: Operation) -> None:
     if not stopped_at_snapshot(old):
         raise ConflictError(
             say("This operation did not stop at a safety snapshot."),
@@ -63,25 +73,27 @@ def _refuse_skipping(old: Operation) -> None:
         )
 
 
-def _again(
-    asker: Asker, kind: Kind, old: Operation, *, snapshot: bool = True
+def _resubmit(
+    asker: Actor, kind: OperationKind, old: Operation, *, snapshot: bool = True
 ) -> Operation:
-    _refuse_superseded(old)
+    _require_not_superseded(old)
     cluster = old.cluster
     if cluster is None:
-        return _without_cluster(asker, kind, old)
-    if kind == Kind.REPLACE:
+        return _retry_without_cluster(asker, kind, old)
+    if kind == OperationKind.REPLACE:
         accept = old.request["accept"]
         return replace_member(asker, cluster.name, old.request["member"], accept=accept)
     if "joining" in old.request:
         return change_members(
             asker,
             cluster.name,
-            wish_of(old) if snapshot else replace(wish_of(old), no_snapshot=True),
+            get_change_request(old)
+            if snapshot
+            else replace(get_change_request(old), no_snapshot=True),
             accept=old.request["accept"],
-            confirm=_confirmed(old),
+            confirm=_get_confirmation(old),
         )
-    if kind == Kind.DELETE:
+    if kind == OperationKind.DELETE:
         wanted = snapshot and bool(old.request.get("copies_first"))
         return delete_cluster(
             asker, cluster.name, confirm=cluster.name, snapshot=wanted
@@ -89,38 +101,42 @@ def _again(
     return _repeat(asker, kind, old, cluster)
 
 
-def _repeat(asker: Asker, kind: Kind, old: Operation, cluster: Cluster) -> Operation:
-    if kind in {Kind.RESTORE, Kind.RECOVER}:
+def _repeat(
+    asker: Actor, kind: OperationKind, old: Operation, cluster: Cluster
+) -> Operation:
+    if kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
         return retry_restore(asker, old, cluster)
-    _refuse_spent(old, cluster)
-    return start(asker, kind, cluster, old.request)
+    _require_unused_token(old, cluster)
+    return start_operation(asker, kind, cluster, old.request)
 
 
-def _without_cluster(asker: Asker, kind: Kind, old: Operation) -> Operation:
-    if kind == Kind.CREATE:
+def _retry_without_cluster(
+    asker: Actor, kind: OperationKind, old: Operation
+) -> Operation:
+    if kind == OperationKind.CREATE:
         return create_cluster(asker, ClusterRequest.from_json(old.request))
-    if kind == Kind.PROVE:
-        return prove_snapshot(asker, Snapshot.id_of(old.request["snapshot"]))
+    if kind == OperationKind.PROVE:
+        return verify_snapshot(asker, Snapshot.id_of(old.request["snapshot"]))
     name = old.cluster_name
     raise ConflictError(
         say("The cluster {name} no longer exists.", name=name), code="cluster_gone"
     )
 
 
-def _confirmed(old: Operation) -> str:
+def _get_confirmation(old: Operation) -> str:
     """What was confirmed once is not asked again."""
     insists = BREAKS_QUORUM in old.request["accept"]
     return old.cluster_name if insists else str(old.request["member"])
 
 
-def _refuse_spent(old: Operation, cluster: Cluster) -> None:
+def _require_unused_token(old: Operation, cluster: Cluster) -> None:
     """Members that were kept hold the token of their attempt, and it serves once."""
     began = StepRecord.objects.filter(
         operation__cluster=cluster,
         kind=StepKind.START_MEMBER,
         started_at__isnull=False,
     )
-    if cluster.bootstrap not in BY_REGISTRY or old.kind != Kind.CREATE:
+    if cluster.bootstrap not in BY_REGISTRY or old.kind != OperationKind.CREATE:
         return
     if began.exists():
         raise ConflictError(
@@ -134,7 +150,7 @@ def _refuse_spent(old: Operation, cluster: Cluster) -> None:
         )
 
 
-def _refuse_superseded(old: Operation) -> None:
+def _require_not_superseded(old: Operation) -> None:
     """What a later operation finished must not be begun, or taken back, again."""
     adopted_at = old.cluster.adopted.get("at") if old.cluster else None
     if adopted_at and old.created_at < datetime.fromisoformat(adopted_at):

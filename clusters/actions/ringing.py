@@ -17,46 +17,46 @@ from clusters import wakeup
 log = logging.getLogger(__name__)
 
 # A broker that is well takes a message in a millisecond or two.
-PATIENCE_SECONDS = 0.3
+SEND_TIMEOUT_SECONDS = 0.3
 # So many hands may be held by a broker that hangs; then nobody rings any more.
-MOST_HANDS = 4
-_hands = threading.BoundedSemaphore(MOST_HANDS)
+MAX_SENDER_THREADS = 4
+_sender_slots = threading.BoundedSemaphore(MAX_SENDER_THREADS)
 
 
-def ring_operation(operation_id: uuid.UUID) -> None:
-    wakeup.announce(str(operation_id))  # the line that says what was asked
-    _ring("run_operation", operation_id)
+def enqueue_operation(operation_id: uuid.UUID) -> None:
+    wakeup.notify_new_lines(str(operation_id))  # the line that says what was asked
+    _enqueue("run_operation", operation_id)
 
 
-def ring_watch() -> None:
+def enqueue_host_checks() -> None:
     """For a look at the hosts, before the next one is due."""
-    _ring("watch_hosts")
+    _enqueue("watch_hosts")
 
 
-def ring_cluster(cluster_id: uuid.UUID) -> bool:
+def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
     """Request an observation of one cluster; False if the broker refuses it."""
-    return _ring("watch_cluster", cluster_id)
+    return _enqueue("watch_cluster", cluster_id)
 
 
-def ring_check(check_id: uuid.UUID) -> None:
-    _ring("run_check", check_id)
+def enqueue_preflight(check_id: uuid.UUID) -> None:
+    _enqueue("run_check", check_id)
 
 
-def ring_store(store_id: int) -> None:
-    _ring("watch_store", store_id)
+def enqueue_store_check(store_id: int) -> None:
+    _enqueue("watch_store", store_id)
 
 
-def ring_token(token_id: uuid.UUID) -> None:
-    _ring("settle_token", token_id)
+def enqueue_token_request(token_id: uuid.UUID) -> None:
+    _enqueue("settle_token", token_id)
 
 
-def ring_login(trial_id: uuid.UUID) -> None:
-    _ring("settle_login", trial_id)
+def enqueue_credentials_test(trial_id: uuid.UUID) -> None:
+    _enqueue("settle_login", trial_id)
 
 
-def ring_snapshots() -> None:
+def enqueue_snapshot_maintenance() -> None:
     """For what was decided about files, before the next look is due."""
-    _ring("watch_snapshots")
+    _enqueue("watch_snapshots")
 
 
 def has_external_broker() -> bool:
@@ -64,9 +64,9 @@ def has_external_broker() -> bool:
     return not str(current_app.conf.broker_url).startswith("memory:")
 
 
-def _ring(task: str, *subjects: uuid.UUID | int) -> bool:
+def _enqueue(task: str, *subjects: uuid.UUID | int) -> bool:
     name = f"clusters.tasks.{task}"
-    if not _hands.acquire(blocking=False):
+    if not _sender_slots.acquire(blocking=False):
         log.warning(
             "The broker is unresponsive: %s %s was not enqueued", name, subjects
         )
@@ -74,18 +74,18 @@ def _ring(task: str, *subjects: uuid.UUID | int) -> bool:
     refused = threading.Event()
     told = tuple(str(subject) for subject in subjects)
     hand = threading.Thread(
-        target=_press, args=(name, told, refused), name="bell", daemon=True
+        target=_send_task, args=(name, told, refused), name="bell", daemon=True
     )
     hand.start()
-    hand.join(PATIENCE_SECONDS)
+    hand.join(SEND_TIMEOUT_SECONDS)
     return not refused.is_set()
 
 
-def _press(name: str, subjects: tuple[str, ...], refused: threading.Event) -> None:
+def _send_task(name: str, subjects: tuple[str, ...], refused: threading.Event) -> None:
     try:
         current_app.send_task(name, subjects)
     except OperationalError as error:
         refused.set()
         log.warning("The broker did not take %s %s: %s", name, subjects, error)
     finally:
-        _hands.release()
+        _sender_slots.release()

@@ -8,26 +8,29 @@ from pathlib import Path
 from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
 from django.db import IntegrityError, transaction
 
-from clusters.actions.asking import Asker, Right, authorise
-from clusters.actions.ringing import ring_snapshots
+from clusters.actions.asking import AccessLevel, Actor, authorize
+from clusters.actions.ringing import enqueue_snapshot_maintenance
 from clusters.core.bucket_addresses import parse_address
 from clusters.core.errors import NotFoundError, Problem, SpecError
-from clusters.core.places import PlaceRequest, key_problems, place_problems
+from clusters.core.places import DestinationRequest, destination_problems, key_problems
 from clusters.core.snapshots import FOLDER
 from clusters.core.text import say
 from clusters.models import Place, Snapshot
-from clusters.models.sealed import SealBrokenError
-from clusters.queries.snapshot_places import find_place, name_taken
-from clusters.queries.snapshots import kept_snapshot
+from clusters.models.sealed import DecryptionError
+from clusters.queries.snapshot_places import destination_name_problems, find_destination
+from clusters.queries.snapshots import get_snapshot
 
 
-def add_place(asker: Asker, request: PlaceRequest) -> Place:
+def add_destination(asker: Actor, request: DestinationRequest) -> Place:
     """Remember it; a worker opens it at once, and copies what there is."""
-    authorise(asker)
+    authorize(asker)
     request = replace(request, where=parse_address(request.where))
-    if wrong := (*place_problems(request), *name_taken(request.name)):
+    if wrong := (
+        *destination_problems(request),
+        *destination_name_problems(request.name),
+    ):
         raise SpecError(wrong)
-    _refuse_snapshot_folder(request)
+    _reject_snapshot_folder(request)
     place = Place(
         name=request.name,
         where=asdict(request.where),
@@ -38,12 +41,12 @@ def add_place(asker: Asker, request: PlaceRequest) -> Place:
         with transaction.atomic():
             place.save(force_insert=True)
     except IntegrityError as error:  # a neighbour took the name just now
-        raise SpecError(name_taken(request.name)) from error
-    transaction.on_commit(ring_snapshots)
+        raise SpecError(destination_name_problems(request.name)) from error
+    transaction.on_commit(enqueue_snapshot_maintenance)
     return place
 
 
-def _refuse_snapshot_folder(request: PlaceRequest) -> None:
+def _reject_snapshot_folder(request: DestinationRequest) -> None:
     """The originals would count as their own copies, and the disk cap deletes those."""
     if request.where.is_bucket:
         return
@@ -53,13 +56,13 @@ def _refuse_snapshot_folder(request: PlaceRequest) -> None:
         raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
 
 
-def change_key(asker: Asker, name: str, access_key: str, secret_key: str) -> Place:
+def change_key(asker: Actor, name: str, access_key: str, secret_key: str) -> Place:
     """The one by which a bucket lets the panel in: keys end, and are replaced."""
-    authorise(asker)
-    place = find_place(name)
+    authorize(asker)
+    place = find_destination(name)
     try:
         known = place.secrets
-    except SealBrokenError as error:
+    except DecryptionError as error:
         text = say(
             "The destination's keys cannot be decrypted. Remove the destination and "
             "add it again."
@@ -73,45 +76,45 @@ def change_key(asker: Asker, name: str, access_key: str, secret_key: str) -> Pla
     if wrong := tuple(key_problems(place.address, secrets)):
         raise SpecError(wrong)
     place.seal_secrets(secrets).save(update_fields=["sealed_secrets"])
-    return _look_now(place)
+    return _sync_now(place)
 
 
-def look_at_place(asker: Asker, name: str) -> Place:
+def check_destination(asker: Actor, name: str) -> Place:
     """Have a worker go there now, and see what lies there."""
-    authorise(asker, Right.VIEW)
-    return _look_now(find_place(name))
+    authorize(asker, AccessLevel.VIEW)
+    return _sync_now(find_destination(name))
 
 
-def remove_place(asker: Asker, name: str, *, confirm: str) -> None:
+def remove_destination(asker: Actor, name: str, *, confirm: str) -> None:
     """The panel forgets it; what lies there stays."""
-    authorise(asker)
-    place = find_place(name)
+    authorize(asker)
+    place = find_destination(name)
     if confirm != place.name:
         text = say("Type {name} to confirm.", name=place.name)
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
     place.delete()
-    transaction.on_commit(ring_snapshots)
+    transaction.on_commit(enqueue_snapshot_maintenance)
 
 
-def fetch_snapshot(asker: Asker, snapshot_id: uuid.UUID | str) -> Snapshot:
+def fetch_snapshot(asker: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     """Copy one that is only at another place to the panel's disk."""
-    authorise(asker)
-    row = kept_snapshot(snapshot_id)
+    authorize(asker)
+    row = get_snapshot(snapshot_id)
     if row.is_here:
         return row
     if not row.copies.exists():
         text = say("No backup destination has this snapshot anymore.")
         raise NotFoundError(text, code="snapshot_nowhere")
     Snapshot.objects.filter(pk=row.pk).update(wanted_here=True)
-    transaction.on_commit(ring_snapshots)
+    transaction.on_commit(enqueue_snapshot_maintenance)
     row.refresh_from_db()
     return row
 
 
-def _look_now(place: Place) -> Place:
+def _sync_now(place: Place) -> Place:
     Place.objects.filter(pk=place.pk).update(
         failures=0, next_try_at=None, listed_at=None, rejects_checksums=False
     )
-    transaction.on_commit(ring_snapshots)
+    transaction.on_commit(enqueue_snapshot_maintenance)
     place.refresh_from_db()
     return place

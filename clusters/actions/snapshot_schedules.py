@@ -5,17 +5,17 @@ from collections.abc import Mapping, Sequence
 from django.db import transaction
 from django.utils import timezone
 
-from clusters.actions.asking import Asker, authorise
+from clusters.actions.asking import Actor, authorize
 from clusters.actions.finding import find_cluster
-from clusters.actions.ringing import ring_snapshots
+from clusters.actions.ringing import enqueue_snapshot_maintenance
 from clusters.core.errors import SpecError
-from clusters.core.rules import unaccepted
+from clusters.core.rules import unaccepted_problems
 from clusters.models import SnapshotSchedule
-from clusters.queries.snapshot_schedules import change_of_schedule
+from clusters.queries.snapshot_schedules import preview_schedule
 
 
 def change_schedule(
-    asker: Asker,
+    asker: Actor,
     name: str,
     changes: Mapping[str, int | None],
     *,
@@ -26,10 +26,10 @@ def change_schedule(
     SpecError names the snapshots that the new rule would delete, until that is
     accepted.
     """
-    authorise(asker)
+    authorize(asker)
     cluster = find_cluster(name)
-    found = change_of_schedule(name, changes)
-    if wrong := unaccepted(found.problems, accept):
+    found = preview_schedule(name, changes)
+    if wrong := unaccepted_problems(found.problems, accept):
         raise SpecError(wrong)
     rows = SnapshotSchedule.objects
     if found.hours is None:
@@ -39,4 +39,4 @@ def change_schedule(
     saved = {"version": timezone.now().timestamp(), "is_stale": False}
     wanted = {"hours": found.hours, **rule, **saved}
     rows.update_or_create(cluster=cluster, defaults=wanted)
-    transaction.on_commit(ring_snapshots)
+    transaction.on_commit(enqueue_snapshot_maintenance)

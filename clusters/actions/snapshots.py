@@ -11,21 +11,26 @@ from django.conf import settings  # noqa: TID251 (where the files lie that are s
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.actions.asking import Asker, active_operation, authorise, once
+from clusters.actions.asking import (
+    Actor,
+    authorize,
+    get_active_operation,
+    run_idempotent,
+)
 from clusters.actions.finding import find_cluster
-from clusters.actions.giving_way import start_instead
-from clusters.actions.ringing import ring_snapshots
+from clusters.actions.giving_way import start_preempting
+from clusters.actions.ringing import enqueue_snapshot_maintenance
 from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
-from clusters.core.rules import unaccepted
-from clusters.core.snapshots import FOLDER, file_of
+from clusters.core.rules import unaccepted_problems
+from clusters.core.snapshots import FOLDER, snapshot_file_path
 from clusters.core.text import say
 from clusters.models import Operation, PlaceCopy, Snapshot
 from clusters.models.folder_identity import adopt_folder
-from clusters.models.operation import COPYING, Kind
-from clusters.models.roles import only_looks
-from clusters.models.room import keys_in_use
+from clusters.models.operation import READ_ONLY_KINDS, OperationKind
+from clusters.models.roles import is_viewer
+from clusters.models.room import get_keys_in_use
 from clusters.queries.snapshot_places import deletion_warnings
-from clusters.queries.snapshots import kept_snapshot
+from clusters.queries.snapshots import get_snapshot
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -37,60 +42,62 @@ class SnapshotFile:
     size: int
 
 
-def take_snapshot(asker: Asker, name: str) -> Operation:
+def take_snapshot(asker: Actor, name: str) -> Operation:
     """Copy what a cluster holds to the panel's disk. One that the panel has just begun
     by itself gives way."""
-    authorise(asker)
+    authorize(asker)
     request = {"name": name}
-    return once(asker, Kind.SNAPSHOT, request, partial(_take, asker, request))
+    return run_idempotent(
+        asker, OperationKind.SNAPSHOT, request, partial(_take, asker, request)
+    )
 
 
-def _take(asker: Asker, request: Mapping[str, Any]) -> Operation:
+def _take(asker: Actor, request: Mapping[str, Any]) -> Operation:
     cluster = find_cluster(request["name"])
-    running = active_operation(cluster.name)
+    running = get_active_operation(cluster.name)
     # A repair does not: its members are wanted more.
-    yields = running if running and running.kind in COPYING else None
-    return start_instead(asker, Kind.SNAPSHOT, cluster, request, yields)
+    yields = running if running and running.kind in READ_ONLY_KINDS else None
+    return start_preempting(asker, OperationKind.SNAPSHOT, cluster, request, yields)
 
 
-def pin_snapshot(asker: Asker, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
+def pin_snapshot(asker: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
     """Keep one whatever the rule of its cluster says, or no longer."""
-    authorise(asker)
-    return _change(snapshot_id, pinned=pinned)
+    authorize(asker)
+    return _update_snapshot(snapshot_id, pinned=pinned)
 
 
 def delete_snapshot(
-    asker: Asker, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
+    asker: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
 ) -> Snapshot:
     """Its files are gone in a moment, and nothing brings them back."""
-    authorise(asker)
-    if kept_snapshot(snapshot_id).key in keys_in_use():
+    authorize(asker)
+    if get_snapshot(snapshot_id).key in get_keys_in_use():
         raise ConflictError(
             say("An operation in progress uses this snapshot."),
             code="snapshot_in_use",
             advice=say("Wait for the operation to finish, or cancel it."),
         )
     warnings = deletion_warnings(snapshot_id)
-    if refused := unaccepted(warnings, accept):
+    if refused := unaccepted_problems(warnings, accept):
         raise SpecError(refused)
     with transaction.atomic():
         if warnings:
             PlaceCopy.objects.filter(snapshot=snapshot_id).update(is_foreign=False)
-        return _change(snapshot_id, deleted_at=Now())
+        return _update_snapshot(snapshot_id, deleted_at=Now())
 
 
-def adopt_snapshot_folder(asker: Asker) -> Path:
+def adopt_snapshot_folder(asker: Actor) -> Path:
     """Make this process's snapshot folder the panel's. No file is deleted."""
-    authorise(asker)
+    authorize(asker)
     root = Path(settings.PANEL_HOME) / FOLDER
     adopt_folder(root)
-    transaction.on_commit(ring_snapshots)
+    transaction.on_commit(enqueue_snapshot_maintenance)
     return root
 
 
-def open_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> SnapshotFile:
+def open_snapshot(asker: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
     """The file, for whoever may change its cluster: it holds every key and value."""
-    if asker.user is not None and only_looks(asker.user):
+    if asker.user is not None and is_viewer(asker.user):
         raise PanelError(
             say(
                 "Viewers cannot download snapshots, which contain all of a cluster's "
@@ -99,15 +106,15 @@ def open_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> SnapshotFile:
             code="only_looks",
             advice=say("Ask an admin for the Operator role."),
         )
-    authorise(asker)
-    row = kept_snapshot(snapshot_id)
+    authorize(asker)
+    row = get_snapshot(snapshot_id)
     if not row.is_here:
         raise NotFoundError(
             say("This snapshot is stored only at a backup destination."),
             code="snapshot_away",
             advice=say("Copy it to the panel's disk first."),
         )
-    path = Path(settings.PANEL_HOME) / file_of(row.key)
+    path = Path(settings.PANEL_HOME) / snapshot_file_path(row.key)
     if not path.is_file():
         raise NotFoundError(
             say("The file of this snapshot is not on this machine."),
@@ -120,9 +127,9 @@ def open_snapshot(asker: Asker, snapshot_id: uuid.UUID) -> SnapshotFile:
     return SnapshotFile(path=path, name=name, size=row.size)
 
 
-def _change(snapshot_id: uuid.UUID, **changes: Any) -> Snapshot:
-    row = kept_snapshot(snapshot_id)
+def _update_snapshot(snapshot_id: uuid.UUID, **changes: Any) -> Snapshot:
+    row = get_snapshot(snapshot_id)
     Snapshot.objects.filter(pk=row.pk).update(**changes, is_settled=False)
     row.refresh_from_db()
-    transaction.on_commit(ring_snapshots)
+    transaction.on_commit(enqueue_snapshot_maintenance)
     return row

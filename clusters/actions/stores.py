@@ -4,19 +4,19 @@ from dataclasses import replace
 
 from django.db import IntegrityError, transaction
 
-from clusters.actions.asking import Asker, Right, authorise
+from clusters.actions.asking import AccessLevel, Actor, authorize
 from clusters.actions.clusters import create_cluster, delete_cluster
-from clusters.actions.needed import refuse_needed
-from clusters.actions.ringing import ring_store
+from clusters.actions.needed import require_store_unused
+from clusters.actions.ringing import enqueue_store_check
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.request import ClusterRequest, StoreRequest
-from clusters.core.store_rules import external_problems, managed_problems
+from clusters.core.store_rules import external_store_problems, managed_store_problems
 from clusters.core.text import say
 from clusters.models import Operation, Store
 from clusters.queries.names import name_problems
 
 # Fields of the cluster of one member, and those of the store.
-_FIELDS = {
+_STORE_FIELD_BY_CLUSTER_FIELD = {
     "hosts": "host",
     "member_names": "name",
     "client_ports": "client_port",
@@ -24,30 +24,32 @@ _FIELDS = {
 }
 
 
-def create_managed_store(asker: Asker, request: StoreRequest) -> Operation:
+def create_managed_store(asker: Actor, request: StoreRequest) -> Operation:
     """Have the panel run one etcd as a store; it is built like a cluster of one."""
-    authorise(asker)
-    problems = tuple(managed_problems(request))
+    authorize(asker)
+    problems = tuple(managed_store_problems(request))
     if problems:
         raise SpecError(problems)
     try:
         with transaction.atomic():
             # Asked again with the same key, it stays as somebody may have changed it.
             is_new = not Store.objects.filter(name=request.name).exists()
-            operation = create_cluster(asker, cluster_request(request))
+            operation = create_cluster(asker, build_store_cluster_request(request))
             if request.anonymous and is_new:
                 Store.objects.filter(name=request.name).update(anonymous=True)
     except SpecError as error:
-        raise SpecError(map(_of_store, error.problems)) from error
+        raise SpecError(map(_to_store_problem, error.problems)) from error
     return operation
 
 
-def _of_store(problem: Problem) -> Problem:
+def _to_store_problem(problem: Problem) -> Problem:
     """A problem of the cluster at the field of the store that led to it."""
-    return replace(problem, field=_FIELDS.get(problem.field, problem.field))
+    return replace(
+        problem, field=_STORE_FIELD_BY_CLUSTER_FIELD.get(problem.field, problem.field)
+    )
 
 
-def cluster_request(request: StoreRequest) -> ClusterRequest:
+def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
     """The cluster of one member that serves as the store."""
     return ClusterRequest(
         name=request.name,
@@ -66,10 +68,10 @@ def cluster_request(request: StoreRequest) -> ClusterRequest:
     )
 
 
-def add_external_store(asker: Asker, request: StoreRequest) -> Store:
+def add_external_store(asker: Actor, request: StoreRequest) -> Store:
     """Remember a store that is there already; a worker looks at it at once."""
-    authorise(asker)
-    problems = (*external_problems(request), *name_problems(request.name))
+    authorize(asker)
+    problems = (*external_store_problems(request), *name_problems(request.name))
     if problems:
         raise SpecError(problems)
     store = Store(
@@ -84,47 +86,47 @@ def add_external_store(asker: Asker, request: StoreRequest) -> Store:
             store.save(force_insert=True)
     except IntegrityError as error:  # a neighbour took the name just now
         raise SpecError(name_problems(request.name)) from error
-    transaction.on_commit(lambda: ring_store(store.pk))
+    transaction.on_commit(lambda: enqueue_store_check(store.pk))
     return store
 
 
-def look_at_store(asker: Asker, name: str) -> Store:
+def check_store(asker: Actor, name: str) -> Store:
     """Have a worker look at a store again."""
-    authorise(asker, Right.VIEW)
-    store = _find(name)
-    ring_store(store.pk)
+    authorize(asker, AccessLevel.VIEW)
+    store = _find_store(name)
+    enqueue_store_check(store.pk)
     return store
 
 
-def change_store(asker: Asker, name: str, *, anonymous: bool) -> Store:
+def change_store(asker: Actor, name: str, *, anonymous: bool) -> Store:
     """Let anybody who reaches the panel ask /new for tokens of a store, or not."""
-    authorise(asker)
-    store = _find(name)
+    authorize(asker)
+    store = _find_store(name)
     store.anonymous = anonymous
     store.save(update_fields=["anonymous"])
     return store
 
 
-def delete_store(asker: Asker, name: str, *, confirm: str) -> Operation | None:
+def delete_store(asker: Actor, name: str, *, confirm: str) -> Operation | None:
     """Let a store go; one that the panel runs is deleted like a cluster.
 
     ConflictError while members of a cluster are registering there.
     """
-    authorise(asker)
+    authorize(asker)
     if confirm != name:
         text = say(
             "Type {name} to confirm: its tokens will be deleted.", name=name[:60]
         )
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    store = _find(name)
-    refuse_needed(name)
+    store = _find_store(name)
+    require_store_unused(name)
     if store.cluster is not None:
         return delete_cluster(asker, name, confirm=confirm)
     store.delete()
     return None
 
 
-def _find(name: str) -> Store:
+def _find_store(name: str) -> Store:
     store = Store.objects.select_related("cluster").filter(name=name).first()
     if store is None:
         raise NotFoundError(

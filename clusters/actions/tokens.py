@@ -4,14 +4,14 @@ from datetime import timedelta
 
 from django.contrib.auth import get_user_model
 
-from clusters.actions.asking import Asker, Right, authorise
+from clusters.actions.asking import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import ApiToken
 
 PREFIX = "pnl_"
-DEFAULT_DAYS = LONGEST_DAYS = 365
-LONGEST_NAME = 60
+DEFAULT_DAYS = MAX_DAYS = 365
+MAX_NAME_LENGTH = 60
 
 
 def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
@@ -19,7 +19,7 @@ def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
 
     For the shell, which may make one of anybody's; other doors use `new_api_token`.
     """
-    _refuse_bad(name, days)
+    _validate_token(name, days)
     user = get_user_model().objects.filter(username=username, is_active=True).first()
     if user is None:
         raise NotFoundError(
@@ -33,19 +33,19 @@ def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
 
 
 def new_api_token(
-    asker: Asker, name: str, *, days: int = DEFAULT_DAYS, username: str = ""
+    asker: Actor, name: str, *, days: int = DEFAULT_DAYS, username: str = ""
 ) -> str:
     """A token of the asker's own; it may do what its user may, so no more than look
     for one who may only look. A superuser may make one for another user."""
     own = asker.user.get_username() if asker.user else ""
     is_own = username in {"", own}
-    authorise(asker, Right.VIEW if is_own else Right.MANAGE_USERS)
+    authorize(asker, AccessLevel.VIEW if is_own else AccessLevel.MANAGE_USERS)
     return create_token(username or own, name, days=days)
 
 
-def revoke_api_token(asker: Asker, token_key: str) -> ApiToken:
+def revoke_api_token(asker: Actor, token_key: str) -> ApiToken:
     """End a token at once: one of the asker's own, or any for a superuser."""
-    authorise(asker, Right.VIEW)
+    authorize(asker, AccessLevel.VIEW)
     tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
     if asker.user is not None and not asker.user.is_superuser:
         tokens = tokens.filter(user=asker.user)
@@ -56,13 +56,13 @@ def revoke_api_token(asker: Asker, token_key: str) -> ApiToken:
     return token
 
 
-def _refuse_bad(name: str, days: int) -> None:
+def _validate_token(name: str, days: int) -> None:
     problems = []
-    if not 1 <= days <= LONGEST_DAYS:
-        text = say("Choose from 1 to {most} days.", most=LONGEST_DAYS)
+    if not 1 <= days <= MAX_DAYS:
+        text = say("Choose from 1 to {most} days.", most=MAX_DAYS)
         problems.append(Problem(field="days", code="days_invalid", text=text))
-    if not 1 <= len(name) <= LONGEST_NAME:
-        text = say("Use 1 to {most} characters.", most=LONGEST_NAME)
+    if not 1 <= len(name) <= MAX_NAME_LENGTH:
+        text = say("Use 1 to {most} characters.", most=MAX_NAME_LENGTH)
         problems.append(Problem(field="name", code="name_invalid", text=text))
     if problems:
         raise SpecError(problems)

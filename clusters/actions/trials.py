@@ -6,18 +6,18 @@ from typing import Any
 
 from django.db import transaction
 
-from clusters.actions.asking import Asker, once, start
-from clusters.core.drafting import draft
+from clusters.actions.asking import Actor, run_idempotent, start_operation
+from clusters.core.drafting import build_spec
 from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.models import Operation, Snapshot
-from clusters.models.operation import Kind
-from clusters.queries.offers import host_offers
-from clusters.queries.places import places
-from clusters.queries.restoring_new import request_like
+from clusters.models.operation import OperationKind
+from clusters.queries.offers import host_candidates
+from clusters.queries.places import discovery_resources
+from clusters.queries.restoring_new import request_from_snapshot
 
 
-def try_uploaded(asker: Asker, row: Snapshot) -> Operation:
+def verify_uploaded_snapshot(asker: Actor, row: Snapshot) -> Operation:
     """SpecError while there is no host for it; ConflictError if it wants a login."""
     if row.manifest["authentication"]:
         raise ConflictError(
@@ -29,14 +29,18 @@ def try_uploaded(asker: Asker, row: Snapshot) -> Operation:
             advice=say("Restore it as a new cluster, and log in there."),
         )
     request = {"name": row.cluster_name, "snapshot": row.key}
-    return once(asker, Kind.PROVE, request, partial(_start, asker, row, request))
+    return run_idempotent(
+        asker, OperationKind.PROVE, request, partial(_start, asker, row, request)
+    )
 
 
-def _start(asker: Asker, row: Snapshot, request: Mapping[str, Any]) -> Operation:
-    like = request_like(row, row.cluster_name, (), ())
-    spec = draft(like, host_offers(), places())
+def _start(asker: Actor, row: Snapshot, request: Mapping[str, Any]) -> Operation:
+    like = request_from_snapshot(row, row.cluster_name, (), ())
+    spec = build_spec(like, host_candidates(), discovery_resources())
     with transaction.atomic():
-        operation = start(asker, Kind.PROVE, row.cluster_name, request)
+        operation = start_operation(
+            asker, OperationKind.PROVE, row.cluster_name, request
+        )
         operation.request = {**request, "spec": spec.as_json()}
         operation.save(update_fields=["request"])
     return operation

@@ -9,35 +9,39 @@ from pathlib import Path, PurePath
 
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
 
-from clusters.actions.asking import Asker, authorise
+from clusters.actions.asking import Actor, authorize
 from clusters.core.errors import BackendError, ConflictError, Problem, SpecError
-from clusters.core.names import is_label
+from clusters.core.names import is_dns_label
 from clusters.core.releases import NEWEST, Version
-from clusters.core.rules import label_rule
-from clusters.core.snapshots import FOLDER, Copy, Manifest
+from clusters.core.rules import dns_label_message
+from clusters.core.snapshots import FOLDER, DataComparison, Manifest
 from clusters.core.text import say
 from clusters.models import Snapshot
 from clusters.models.folder_identity import require_folder
-from clusters.models.room import room_for
+from clusters.models.room import get_available_bytes
 from clusters.queries.names import free_name, is_taken, name_problems
-from clusters.snapshots.arriving import Arrival
+from clusters.snapshots.arriving import IncomingSnapshot
 from clusters.snapshots.folder import SnapshotFolder
-from clusters.snapshots.pages import DamagedError
-from clusters.snapshots.reading import Contents, read_contents
-from clusters.snapshots.strangers import refuse
+from clusters.snapshots.pages import DamagedDatabaseError
+from clusters.snapshots.reading import SnapshotContents, read_contents
+from clusters.snapshots.strangers import upload_error
 
 _GB = 1024**3
-_UNNAMED = "uploaded"
+_DEFAULT_NAME = "uploaded"
 # As the panel calls a file that it hands out: CLUSTER-TIME-rREVISION.
-_OURS = re.compile(r"-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-r\d+(-\d+)?$", re.ASCII)
+_DOWNLOAD_SUFFIX = re.compile(
+    r"-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-r\d+(-\d+)?$", re.ASCII
+)
 _SUFFIXES = re.compile(r"(\.(db|snap|tar|zip|gz|xz|bz2|zst))+$", re.IGNORECASE)
-_LONGEST = 36
+_MAX_NAME_LENGTH = 36
 
 
 class Upload:
     """A file on its way. It is a snapshot of the panel once it is kept."""
 
-    def __init__(self, folder: SnapshotFolder, arrival: Arrival, name: str) -> None:
+    def __init__(
+        self, folder: SnapshotFolder, arrival: IncomingSnapshot, name: str
+    ) -> None:
         self._folder = folder
         self._incoming = arrival
         self._name = name
@@ -53,16 +57,16 @@ class Upload:
 
         After a warning it can be called again, with the code in `accept`.
         """
-        _refuse_name(name)
+        _validate_name(name)
         self._incoming.finish(accept)
         try:
             found = read_contents(self._incoming.path)
-        except DamagedError as error:
+        except DamagedDatabaseError as error:
             text = say("The data in this file is damaged. Upload another snapshot.")
-            raise refuse("snapshot_damaged", text) from error
-        _refuse_newer(found)
-        called = name or self._name or _name_of(file)
-        taken = _described(called, found, self._incoming)
+            raise upload_error("snapshot_damaged", text) from error
+        _require_known_version(found)
+        called = name or self._name or _name_from_filename(file)
+        taken = _build_manifest(called, found, self._incoming)
         self._folder.store_upload(taken, self._incoming.path)
         # A worker may have found it by now.
         row = Snapshot.of(taken.key, taken)
@@ -71,43 +75,43 @@ class Upload:
 
 
 def upload_snapshot(
-    asker: Asker, *, name: str = "", size: int = 0
+    asker: Actor, *, name: str = "", size: int = 0
 ) -> AbstractContextManager[Upload]:
     """Begin to take one in; what is not kept in the end leaves nothing.
 
     `name` is what its cluster is called here, `size` how many bytes are to come, where
     that is known.
     """
-    authorise(asker)
-    _refuse_name(name)
-    return _uploading(name, size)
+    authorize(asker)
+    _validate_name(name)
+    return _open_upload(name, size)
 
 
 @contextmanager
-def _uploading(name: str, size: int) -> Iterator[Upload]:
+def _open_upload(name: str, size: int) -> Iterator[Upload]:
     folder = SnapshotFolder(Path(settings.PANEL_HOME) / FOLDER)
     try:
         require_folder(folder.root)
     except BackendError as error:
         raise ConflictError(error.text, code=error.code, advice=error.advice) from error
-    room = room_for("", settings.PANEL_SNAPSHOTS_GB * _GB)
+    room = get_available_bytes("", settings.PANEL_SNAPSHOTS_GB * _GB)
     with folder.uploads.receive(room) as arrival:
         arrival.expect(size)
         yield Upload(folder, arrival, name)
 
 
-def _refuse_name(name: str) -> None:
+def _validate_name(name: str) -> None:
     """Nor may it be that of a cluster: who names that means its own snapshots."""
     if not name:
         return
-    if not is_label(name):
-        wrong = Problem(field="name", code="name_invalid", text=label_rule())
+    if not is_dns_label(name):
+        wrong = Problem(field="name", code="name_invalid", text=dns_label_message())
         raise SpecError([wrong])
     if problems := name_problems(name):
         raise SpecError(problems)
 
 
-def _refuse_newer(found: Contents) -> None:
+def _require_known_version(found: SnapshotContents) -> None:
     version = Version.parse(found.version)
     if version and version.major_minor > NEWEST.major_minor:
         text = say(
@@ -116,19 +120,21 @@ def _refuse_newer(found: Contents) -> None:
             version=found.version,
             newest=str(NEWEST),
         )
-        raise refuse("snapshot_newer", text)
+        raise upload_error("snapshot_newer", text)
 
 
-def _name_of(file: str) -> str:
-    stem = _OURS.sub("", _SUFFIXES.sub("", PurePath(file).stem)).lower()
+def _name_from_filename(file: str) -> str:
+    stem = _DOWNLOAD_SUFFIX.sub("", _SUFFIXES.sub("", PurePath(file).stem)).lower()
     written = re.sub(r"[^a-z0-9]+", "-", stem).lstrip("-0123456789")
-    name = written[:_LONGEST].rstrip("-")
-    if not is_label(name):
-        return _UNNAMED
+    name = written[:_MAX_NAME_LENGTH].rstrip("-")
+    if not is_dns_label(name):
+        return _DEFAULT_NAME
     return free_name(name) if is_taken(name) else name
 
 
-def _described(name: str, found: Contents, arrival: Arrival) -> Manifest:
+def _build_manifest(
+    name: str, found: SnapshotContents, arrival: IncomingSnapshot
+) -> Manifest:
     return Manifest(
         cluster=name,
         cluster_uuid=str(uuid.uuid4()),
@@ -138,7 +144,7 @@ def _described(name: str, found: Contents, arrival: Arrival) -> Manifest:
         compact_revision=found.compact_revision,
         hash_kv=0,
         keys=found.keys,
-        members=dict.fromkeys(found.members, Copy.UNKNOWN.value),
+        members=dict.fromkeys(found.members, DataComparison.UNKNOWN.value),
         has_quorum=not arrival.is_member_database,
         member="",
         member_id="",

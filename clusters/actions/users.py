@@ -9,7 +9,7 @@ from django.db import IntegrityError, transaction
 from django.utils.encoding import force_bytes
 from django.utils.http import urlsafe_base64_encode
 
-from clusters.actions.asking import Asker, Right, authorise
+from clusters.actions.asking import AccessLevel, Actor, authorize
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Restriction
@@ -25,58 +25,58 @@ class UserRequest:
     is_active: bool = True
 
 
-def create_user(asker: Asker, request: UserRequest) -> User:
+def create_user(asker: Actor, request: UserRequest) -> User:
     """A user without a password; `password_link` lets them choose one."""
-    authorise(asker, Right.MANAGE_USERS)
+    authorize(asker, AccessLevel.MANAGE_USERS)
     user = User()
     user.set_unusable_password()
-    return _write(user, request)
+    return _save_user(user, request)
 
 
-def change_user(asker: Asker, user_id: int, request: UserRequest) -> User:
+def change_user(asker: Actor, user_id: int, request: UserRequest) -> User:
     """Rename a user, give another role, or shut them out at once.
 
     ConflictError when nobody would be left who can manage users.
     """
-    authorise(asker, Right.MANAGE_USERS)
+    authorize(asker, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
-        user = _find(user_id)
+        user = _find_user(user_id)
         stays = request.is_active and request.role == UserRole.SUPERUSER
         if not stays:
-            refuse_last(user)
-        return _write(user, request)
+            require_other_superuser(user)
+        return _save_user(user, request)
 
 
-def delete_user(asker: Asker, user_id: int, *, confirm: str) -> None:
+def delete_user(asker: Actor, user_id: int, *, confirm: str) -> None:
     """Delete a user and their API tokens; the log of operations keeps the name."""
-    authorise(asker, Right.MANAGE_USERS)
+    authorize(asker, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
-        user = _find(user_id)
+        user = _find_user(user_id)
         if confirm != user.username:
             text = say("Type {name} to confirm.", name=user.username)
             raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-        refuse_last(user)
+        require_other_superuser(user)
         user.delete()
 
 
-def password_link(asker: Asker, user_id: int) -> tuple[str, str]:
+def password_link(asker: Actor, user_id: int) -> tuple[str, str]:
     """The two parts of an address at which a user sets a password, once.
 
     The present password works until then.
     """
-    authorise(asker, Right.MANAGE_USERS)
-    user = _find(user_id)
+    authorize(asker, AccessLevel.MANAGE_USERS)
+    user = _find_user(user_id)
     number = urlsafe_base64_encode(force_bytes(user.pk))
     return number, default_token_generator.make_token(user)
 
 
-def refuse_last(user: User) -> None:
+def require_other_superuser(user: User) -> None:
     """Raise ConflictError if no other superuser could log in."""
     if not user.is_superuser or not user.is_active:
         return
     # Two who remove each other at the same moment wait here for one another.
     list(User.objects.select_for_update().filter(is_superuser=True))
-    if not managers() - {user.pk}:
+    if not get_active_superuser_ids() - {user.pk}:
         raise ConflictError(
             say("{name} is the last admin who can log in.", name=user.username),
             code="last_superuser",
@@ -84,26 +84,26 @@ def refuse_last(user: User) -> None:
         )
 
 
-def managers() -> set[int]:
+def get_active_superuser_ids() -> set[int]:
     """Superusers who can log in; one without a password can not yet."""
     superusers = User.objects.filter(is_superuser=True, is_active=True)
     return {user.pk for user in superusers if user.has_usable_password()}
 
 
-def _find(user_id: int) -> User:
+def _find_user(user_id: int) -> User:
     user = User.objects.filter(pk=user_id).first()
     if user is None:
         raise NotFoundError(say("There is no such user."), code="no_such_user")
     return user
 
 
-def _write(user: User, request: UserRequest) -> User:
+def _save_user(user: User, request: UserRequest) -> User:
     if request.role not in set(UserRole):
         text = say("Choose one of: {roles}.", roles=", ".join(UserRole))
         raise SpecError([Problem(field="role", code="role_invalid", text=text)])
     before = role_of(user)
     if not user.username or request.name != user.username:
-        user.username = _free_name(request.name, user)
+        user.username = _validate_username(request.name, user)
     user.is_active = request.is_active
     if request.role != before:
         # Only superusers need the admin site; others may have been let in there.
@@ -113,13 +113,13 @@ def _write(user: User, request: UserRequest) -> User:
     try:
         with transaction.atomic():
             user.save()
-            restrict(user, looks=request.role == UserRole.VIEWER)
+            set_viewer(user, looks=request.role == UserRole.VIEWER)
     except IntegrityError as error:  # somebody took the name just now
-        raise _taken(user.username) from error
+        raise _name_taken_error(user.username) from error
     return user
 
 
-def restrict(user: User, *, looks: bool) -> None:
+def set_viewer(user: User, *, looks: bool) -> None:
     """Store whether a user may only look."""
     if looks:
         Restriction.objects.get_or_create(user=user)
@@ -128,7 +128,7 @@ def restrict(user: User, *, looks: bool) -> None:
     user.refresh_from_db()
 
 
-def _free_name(written: str, user: User) -> str:
+def _validate_username(written: str, user: User) -> str:
     name = User.normalize_username(written)
     try:
         User(username=name).clean_fields(exclude={"password"})
@@ -137,10 +137,10 @@ def _free_name(written: str, user: User) -> str:
         problem = Problem(field="name", code="name_invalid", text=text)
         raise SpecError([problem]) from error
     if User.objects.filter(username__iexact=name).exclude(pk=user.pk).exists():
-        raise _taken(name)
+        raise _name_taken_error(name)
     return name
 
 
-def _taken(name: str) -> SpecError:
+def _name_taken_error(name: str) -> SpecError:
     text = say("A user named {name} already exists.", name=name[:60])
     return SpecError([Problem(field="name", code="name_taken", text=text)])

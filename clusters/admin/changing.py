@@ -37,7 +37,7 @@ def page_link(url_name: str, label: Any, permissions: list[str] | None = None) -
     return link
 
 
-def cluster_page(url_name: str, label: Any) -> Any:
+def cluster_page_action(url_name: str, label: Any) -> Any:
     """Return a link for users who may change clusters."""
     return page_link(url_name, label, permissions=["change"])
 
@@ -45,7 +45,7 @@ def cluster_page(url_name: str, label: Any) -> Any:
 def action_links(actions: Iterable[ClusterAction], *, per_member: bool) -> list[Any]:
     """Return the links to the pages of the actions on members, or on clusters."""
     # Member rows are read-only here, so nobody has their change permission.
-    link = page_link if per_member else cluster_page
+    link = page_link if per_member else cluster_page_action
     return [
         link(action.url_name, lazy(translate, str)(action.label))
         for action in actions

@@ -11,17 +11,17 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
-from clusters.admin.refusals import complain
+from clusters.admin.refusals import add_action_errors
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.core.options import OPTIONS
 from clusters.core.quantities import DAY, MINUTE
-from clusters.core.releases import LINES, known_version
+from clusters.core.releases import MINOR_RELEASES, known_version
 from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.core.request_fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
     RequestField,
-    said,
+    with_field_defaults,
 )
 from clusters.forms import (
     PRESELECTED_OPTIONS,
@@ -31,13 +31,13 @@ from clusters.forms import (
 )
 from clusters.models import Cluster
 from clusters.queries.texts import translate
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 # The admin site's forms know no dots in names.
 OPTION, DISCOVERY = "option_", "discovery_"
 
 
-class Boxes(forms.CheckboxSelectMultiple):
+class AdminCheckboxes(forms.CheckboxSelectMultiple):
     """Boxes one below the other, in the style of the admin site."""
 
     def __init__(self) -> None:
@@ -55,14 +55,14 @@ class AcceptField(forms.MultipleChoiceField):
 
     def show_warnings(self, warnings: dict[str, str]) -> None:
         if warnings:
-            self.widget = Boxes()
+            self.widget = AdminCheckboxes()
             self.choices = [
                 (code, format_html("<b>{}</b>: {}", code, text))
                 for code, text in warnings.items()
             ]
 
 
-class Suggesting(forms.TextInput):
+class DatalistInput(forms.TextInput):
     """A line of text that offers values to choose from."""
 
     def __init__(self, values: Iterable[str]) -> None:
@@ -82,7 +82,7 @@ class Suggesting(forms.TextInput):
         )
 
 
-class RequestForm(forms.ModelForm):
+class ClusterCreateForm(forms.ModelForm):
     """A request for a cluster. The desk judges it; `refusal` is what the desk said."""
 
     refusal: ClassVar[PanelError | None] = None
@@ -102,7 +102,7 @@ class RequestForm(forms.ModelForm):
             self.fields[name].required = True
         self.fields["size"].initial = CLUSTER_FIELDS["size"].default
         self.fields["bind_address"].initial = CLUSTER_FIELDS["bind_address"].default
-        self.fields["bootstrap"] = _choice(CLUSTER_FIELDS["bootstrap"])
+        self.fields["bootstrap"] = _choice_field(CLUSTER_FIELDS["bootstrap"])
         self.fields["accept"] = AcceptField(
             label=_("Accept warnings"),
             required=False,
@@ -123,22 +123,22 @@ class RequestForm(forms.ModelForm):
             required=False,
             help_text=_("For discovery_v2 and discovery_v3."),
         )
-        self.fields[f"{DISCOVERY}dns"] = _choice(DISCOVERY_FIELDS["dns"])
+        self.fields[f"{DISCOVERY}dns"] = _choice_field(DISCOVERY_FIELDS["dns"])
 
     def _add_hosts(self) -> None:
         hosts = queries.host_list()
         here = {version for host in hosts for version in host.versions}
         known = {version for text in here if (version := known_version(text))}
-        newest = (line.newest for line in reversed(LINES.values()))
+        newest = (line.newest for line in reversed(MINOR_RELEASES.values()))
         offered = dict.fromkeys(map(str, (*sorted(known, reverse=True), *newest)))
-        self.fields["version"].widget = Suggesting(offered)
+        self.fields["version"].widget = DatalistInput(offered)
         usable = [host.name for host in hosts if host.usable]
         self.fields["hosts"] = forms.MultipleChoiceField(
             label=_("Hosts"),
-            choices=[(host.name, _described(host)) for host in hosts],
+            choices=[(host.name, _host_label(host)) for host in hosts],
             initial=usable if len(usable) == 1 else [],
             required=False,
-            widget=Boxes,
+            widget=AdminCheckboxes,
         )
 
     def _post_clean(self) -> None:
@@ -147,7 +147,9 @@ class RequestForm(forms.ModelForm):
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
         self._show_warnings()
-        complain(self, self.refusal, {"options.": OPTION, "discovery.": DISCOVERY})
+        add_action_errors(
+            self, self.refusal, {"options.": OPTION, "discovery.": DISCOVERY}
+        )
         return cleaned
 
     def cluster_request(self) -> ClusterRequest:
@@ -155,23 +157,28 @@ class RequestForm(forms.ModelForm):
         given = {name: answers.get(f"{OPTION}{name}") for name in OPTIONS}
         meeting = {name: answers.get(f"{DISCOVERY}{name}") for name in DISCOVERY_FIELDS}
         return ClusterRequest(
-            **{**said(CLUSTER_FIELDS, answers), "accept": tuple(answers["accept"])},
+            **{
+                **with_field_defaults(CLUSTER_FIELDS, answers),
+                "accept": tuple(answers["accept"]),
+            },
             options={name: v for name, v in given.items() if v not in {None, ""}},
-            discovery=DiscoveryRequest(**said(DISCOVERY_FIELDS, meeting)),
+            discovery=DiscoveryRequest(
+                **with_field_defaults(DISCOVERY_FIELDS, meeting)
+            ),
         )
 
     def _show_warnings(self) -> None:
         """Boxes for the warnings of this request, those accepted before included."""
         if not isinstance(self.refusal, SpecError):
             return
-        found = queries.warnings_of(self.cluster_request())
+        found = queries.request_warnings(self.cluster_request())
         warnings = {problem.code: translate(problem.text) for problem in found}
         field = self.fields["accept"]
         if isinstance(field, AcceptField):
             field.show_warnings(warnings)
 
 
-def _choice(row: RequestField) -> forms.ChoiceField:
+def _choice_field(row: RequestField) -> forms.ChoiceField:
     """One of the words that there are; without a default, the panel chooses."""
     none = [] if row.default else [("", _("automatic"))]
     return forms.ChoiceField(
@@ -182,11 +189,11 @@ def _choice(row: RequestField) -> forms.ChoiceField:
     )
 
 
-def _described(host: queries.HostView) -> str:
-    return f"{host.name} ({word(host.kind)}): {_seen(host)}"
+def _host_label(host: queries.HostView) -> str:
+    return f"{host.name} ({translate_code(host.kind)}): {_host_status(host)}"
 
 
-def _seen(host: queries.HostView) -> str:
+def _host_status(host: queries.HostView) -> str:
     if host.usable is None:
         return gettext("not checked yet")
     if host.usable and host.pullable and not host.versions:
@@ -194,7 +201,7 @@ def _seen(host: queries.HostView) -> str:
     return ", ".join(host.versions) or host.reason or gettext("no etcd installed")
 
 
-class HandsOffForm(forms.ModelForm):
+class AutomationForm(forms.ModelForm):
     """All that may change in a definition here, and of which state that was seen."""
 
     refusal: ClassVar[PanelError | None] = None
@@ -218,7 +225,7 @@ class HandsOffForm(forms.ModelForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        complain(self, self.refusal)
+        add_action_errors(self, self.refusal)
         if isinstance(self.refusal, ConflictError):
             # The difference stands above; saving once more is meant.
             now = {"seen_generation": str(self.instance.generation)}

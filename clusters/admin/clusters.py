@@ -13,18 +13,29 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.asking import Answered, ask_for_each, asker, started
-from clusters.admin.changing import action_links, cluster_page
+from clusters.admin.asking import (
+    ActionRequest,
+    apply_to_each,
+    format_started,
+    get_actor,
+)
+from clusters.admin.changing import action_links, cluster_page_action
 from clusters.admin.cluster_forms import (
     DISCOVERY,
     OPTION,
-    HandsOffForm,
-    RequestForm,
+    AutomationForm,
+    ClusterCreateForm,
 )
 from clusters.admin.deletion import confirm_many, confirm_one
 from clusters.admin.links import operation_url, row_link
-from clusters.admin.readonly import StatusFilter, ValuesFilter, clock, data, status_of
-from clusters.admin.refusals import AskingAdmin, answered
+from clusters.admin.readonly import (
+    StatusFilter,
+    ValuesFilter,
+    format_json,
+    format_status,
+    format_time,
+)
+from clusters.admin.refusals import ActionModelAdmin, form_with_error
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.errors import NotFoundError
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
@@ -33,7 +44,7 @@ from clusters.core.request_fields import DISCOVERY_FIELDS
 from clusters.core.text import say
 from clusters.models import Cluster, Operation
 
-_REQUEST = (
+_CREATE_FIELDSETS = (
     (
         None,
         {"fields": ("name", "size", "version", "bootstrap", "hosts", "accept", "key")},
@@ -73,8 +84,8 @@ _REQUEST = (
         },
     ),
 )
-_OF_THE_PANEL = ("hands_off", "replace_after", "free_space_days")
-_DEFINITION = (
+_AUTOMATION_FIELDS = ("hands_off", "replace_after", "free_space_days")
+_DEFINITION_FIELDS = (
     "name",
     "purpose",
     "size",
@@ -98,7 +109,7 @@ _DEFINITION = (
 
 
 @admin.register(Cluster)
-class ClusterAdmin(AskingAdmin):
+class ClusterAdmin(ActionModelAdmin):
     """Definitions are written and removed by the desk alone."""
 
     list_display = (
@@ -131,27 +142,27 @@ class ClusterAdmin(AskingAdmin):
         "replace_lost",
         *action_links(CLUSTER_ACTIONS, per_member=False),
         "take_snapshots",
-        cluster_page("snapshot_schedule", _("Schedule snapshots…")),
-        cluster_page("cluster_login", _("etcd credentials…")),
+        cluster_page_action("snapshot_schedule", _("Schedule snapshots…")),
+        cluster_page_action("cluster_login", _("etcd credentials…")),
     )
 
     # The request for a cluster, and the one thing that changes afterwards
 
     def get_fieldsets(self, request: HttpRequest, obj: Cluster | None = None) -> Any:
         if obj is None:
-            return _REQUEST
+            return _CREATE_FIELDSETS
         may_change = self.has_change_permission(request, obj)
         hidden = ("seen_generation",) if may_change else ()
-        editable = (*_OF_THE_PANEL, *hidden)
+        editable = (*_AUTOMATION_FIELDS, *hidden)
         return (
             (None, {"fields": (*editable,)}),
-            (_("Configuration"), {"fields": _DEFINITION}),
+            (_("Configuration"), {"fields": _DEFINITION_FIELDS}),
         )
 
     def get_readonly_fields(
         self, request: HttpRequest, obj: Cluster | None = None
     ) -> tuple[str, ...]:
-        return _DEFINITION if obj else ()
+        return _DEFINITION_FIELDS if obj else ()
 
     def get_form(
         self,
@@ -160,7 +171,7 @@ class ClusterAdmin(AskingAdmin):
         change: bool = False,  # noqa: FBT001, FBT002 (Django's signature)
         **kwargs: Any,
     ) -> type[ModelForm]:
-        return answered(HandsOffForm if obj else RequestForm, request)
+        return form_with_error(AutomationForm if obj else ClusterCreateForm, request)
 
     def render_change_form(
         self, request: HttpRequest, context: dict[str, Any], *args: Any, **kwargs: Any
@@ -180,14 +191,14 @@ class ClusterAdmin(AskingAdmin):
         form: ModelForm,
         change: bool,  # noqa: FBT001 (Django's signature)
     ) -> None:
-        if isinstance(form, RequestForm):
-            who = asker(request, key=form.cleaned_data["key"])
+        if isinstance(form, ClusterCreateForm):
+            who = get_actor(request, key=form.cleaned_data["key"])
             operation = actions.create_cluster(who, form.cluster_request())
-            cast("Answered", request).operation = operation
+            cast("ActionRequest", request).operation = operation
             obj.pk, obj.name = operation.cluster_id, operation.cluster_name
-        elif changed := set(_OF_THE_PANEL).intersection(form.changed_data):
+        elif changed := set(_AUTOMATION_FIELDS).intersection(form.changed_data):
             actions.change_cluster(
-                asker(request),
+                get_actor(request),
                 obj.name,
                 {name: form.cleaned_data[name] for name in changed},
                 form.cleaned_data["seen_generation"],
@@ -196,7 +207,7 @@ class ClusterAdmin(AskingAdmin):
     def response_add(
         self, request: HttpRequest, obj: Cluster, post_url_continue: str | None = None
     ) -> HttpResponse:
-        operation = cast("Answered", request).operation
+        operation = cast("ActionRequest", request).operation
         return HttpResponseRedirect(operation_url(operation.pk))
 
     # The end of a cluster
@@ -222,7 +233,7 @@ class ClusterAdmin(AskingAdmin):
 
     # Should Django ever find another way here, the desk refuses: no name was typed.
     def delete_model(self, request: HttpRequest, obj: Cluster) -> None:
-        actions.delete_cluster(asker(request), obj.name, confirm="")
+        actions.delete_cluster(get_actor(request), obj.name, confirm="")
 
     def delete_queryset(
         self, request: HttpRequest, queryset: QuerySet[Cluster]
@@ -247,9 +258,11 @@ class ClusterAdmin(AskingAdmin):
                 raise NotFoundError(
                     say("This cluster has no operations yet."), code="no_such_operation"
                 )
-            return started(actions.retry_operation(asker(request), latest.pk))
+            return format_started(
+                actions.retry_operation(get_actor(request), latest.pk)
+            )
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["change"], description=_("Pause automatic repair"))
     def take_hands_off(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
@@ -263,8 +276,8 @@ class ClusterAdmin(AskingAdmin):
         self, request: HttpRequest, chosen: QuerySet[Cluster], *, hands_off: bool
     ) -> None:
         def ask(cluster: Cluster) -> str:
-            actions.set_hands_off(
-                asker(request),
+            actions.set_repair_paused(
+                get_actor(request),
                 cluster.name,
                 hands_off=hands_off,
                 generation=cluster.generation,
@@ -277,7 +290,7 @@ class ClusterAdmin(AskingAdmin):
             )
             return words % cluster
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(
         permissions=["change"],
@@ -285,19 +298,21 @@ class ClusterAdmin(AskingAdmin):
     )
     def accept_ids(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
         def ask(cluster: Cluster) -> str:
-            accepted = actions.accept_cluster_id(asker(request), cluster.name)
+            accepted = actions.accept_cluster_id(get_actor(request), cluster.name)
             self.log_change(request, cluster, [{"changed": {"fields": ["cluster ID"]}}])
             words = gettext("Cluster ID of %(name)s: %(id)s")
             return words % {"name": cluster, "id": accepted.etcd_id}
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["change"], description=_("Take a snapshot"))
     def take_snapshots(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
         def ask(cluster: Cluster) -> SafeString:
-            return started(actions.take_snapshot(asker(request), cluster.name))
+            return format_started(
+                actions.take_snapshot(get_actor(request), cluster.name)
+            )
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["change"], description=_("Replace the lost member"))
     def replace_lost(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
@@ -307,11 +322,11 @@ class ClusterAdmin(AskingAdmin):
             if not lost:
                 text = say("No member of this cluster is lost.")
                 raise NotFoundError(text, code="no_such_member")
-            return started(
-                actions.replace_member(asker(request), cluster.name, lost[0])
+            return format_started(
+                actions.replace_member(get_actor(request), cluster.name, lost[0])
             )
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     # The list
 
@@ -320,7 +335,7 @@ class ClusterAdmin(AskingAdmin):
 
     @admin.display(description=_("status"), ordering="observation__status")
     def status(self, cluster: Cluster) -> str:
-        return status_of(cluster)
+        return format_status(cluster)
 
     @admin.display(description=_("purpose"), ordering="serves")
     def purpose(self, cluster: Cluster) -> str:
@@ -336,8 +351,8 @@ class ClusterAdmin(AskingAdmin):
 
     @admin.display(description=_("member discovery"))
     def met(self, cluster: Cluster) -> str:
-        return data({k: v for k, v in cluster.ticket.items() if v})
+        return format_json({k: v for k, v in cluster.ticket.items() if v})
 
     @admin.display(description=_("created"), ordering="created_at")
     def created(self, cluster: Cluster) -> str:
-        return clock(cluster.created_at)
+        return format_time(cluster.created_at)

@@ -14,17 +14,17 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 
 from clusters import actions
-from clusters.admin.asking import ask_for_each, asker, started, told
+from clusters.admin.asking import apply_to_each, format_error, format_started, get_actor
 from clusters.admin.links import operation_url
 from clusters.core.errors import PanelError
 from clusters.models import Cluster, Operation
-from clusters.queries import RemovalView, removal_of
+from clusters.queries import RemovalView, preview_removal
 
 if TYPE_CHECKING:
     from django.forms.boundfield import BoundField
     from django.utils.safestring import SafeString
 
-MOST_AT_ONCE = 20
+MAX_CLUSTERS_AT_ONCE = 20
 
 
 class DeletionForm(forms.Form):
@@ -57,7 +57,7 @@ class DeletionForm(forms.Form):
     ) -> Iterator[tuple[Cluster, RemovalView, "BoundField", "BoundField"]]:
         for cluster in self.clusters:
             name, seen = f"confirm_{cluster.pk}", f"generation_{cluster.pk}"
-            yield cluster, removal_of(cluster.name), self[name], self[seen]
+            yield cluster, preview_removal(cluster.name), self[name], self[seen]
 
     def chosen(self) -> list[Cluster]:
         return [c for c in self.clusters if self.cleaned_data[f"confirm_{c.pk}"]]
@@ -68,16 +68,16 @@ def confirm_one(
 ) -> HttpResponse:
     """Ask for the name, then for the end of one cluster; its operation is shown."""
     if request.method != "POST":
-        return _page(admin, request, DeletionForm([cluster]))
+        return _render_page(admin, request, DeletionForm([cluster]))
     form = DeletionForm([cluster], request.POST)
     if not form.is_valid():
-        return _page(admin, request, form)
+        return _render_page(admin, request, form)
     try:
-        operation = _ask(admin, request, form, cluster)
+        operation = _request_deletion(admin, request, form, cluster)
     except PanelError as refusal:
-        messages.error(request, told(refusal))
+        messages.error(request, format_error(refusal))
         cluster.refresh_from_db()
-        return _page(admin, request, DeletionForm([cluster]))
+        return _render_page(admin, request, DeletionForm([cluster]))
     return HttpResponseRedirect(operation_url(operation.pk))
 
 
@@ -85,27 +85,27 @@ def confirm_many(
     admin: ModelAdmin, request: HttpRequest, chosen: QuerySet[Cluster]
 ) -> HttpResponse | None:
     """The same for several; None leads back to the list, which tells each answer."""
-    clusters = list(chosen[: MOST_AT_ONCE + 1])
-    if len(clusters) > MOST_AT_ONCE:
+    clusters = list(chosen[: MAX_CLUSTERS_AT_ONCE + 1])
+    if len(clusters) > MAX_CLUSTERS_AT_ONCE:
         words = _("Choose at most %(most)s clusters at a time.")
-        messages.error(request, words % {"most": MOST_AT_ONCE})
+        messages.error(request, words % {"most": MAX_CLUSTERS_AT_ONCE})
         return None
     form = DeletionForm(clusters, request.POST if "confirmed" in request.POST else None)
     if not form.is_valid():
-        return _page(admin, request, form)
+        return _render_page(admin, request, form)
 
     def ask(cluster: Cluster) -> "SafeString":
-        return started(_ask(admin, request, form, cluster))
+        return format_started(_request_deletion(admin, request, form, cluster))
 
-    ask_for_each(request, form.chosen(), ask)
+    apply_to_each(request, form.chosen(), ask)
     return None
 
 
-def _ask(
+def _request_deletion(
     admin: ModelAdmin, request: HttpRequest, form: DeletionForm, cluster: Cluster
 ) -> Operation:
     operation = actions.delete_cluster(
-        asker(request),
+        get_actor(request),
         cluster.name,
         confirm=form.cleaned_data[f"confirm_{cluster.pk}"],
         generation=form.cleaned_data[f"generation_{cluster.pk}"],
@@ -124,7 +124,7 @@ def _name_field(cluster: Cluster) -> forms.CharField:
     )
 
 
-def _page(
+def _render_page(
     admin: ModelAdmin, request: HttpRequest, form: DeletionForm
 ) -> TemplateResponse:
     return TemplateResponse(

@@ -8,12 +8,12 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.asking import ask_for_each, asker
+from clusters.admin.asking import apply_to_each, get_actor
 from clusters.admin.links import row_link
-from clusters.admin.readonly import ReadOnlyAdmin, clock, sentence
+from clusters.admin.readonly import ReadOnlyAdmin, format_stored_text, format_time
 from clusters.models import DiscoveryToken
 from clusters.models.discovery_token import TokenState
-from clusters.models.roles import only_looks
+from clusters.models.roles import is_viewer
 
 
 @admin.register(DiscoveryToken)
@@ -56,17 +56,15 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
     @admin.action(permissions=["burn"], description=_("Revoke"))
     def burn(self, request: HttpRequest, chosen: QuerySet[DiscoveryToken]) -> None:
         def ask(token: DiscoveryToken) -> str:
-            burnt = actions.discard_token(asker(request), token.pk)
+            burnt = actions.discard_token(get_actor(request), token.pk)
             return gettext("Revoked: %s") % burnt
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[DiscoveryToken]:
         """A fresh token lets members register: not for those who may only look."""
         rows: QuerySet[DiscoveryToken] = super().get_queryset(request)
-        return (
-            rows.exclude(state=TokenState.FRESH) if only_looks(request.user) else rows
-        )
+        return rows.exclude(state=TokenState.FRESH) if is_viewer(request.user) else rows
 
     def has_burn_permission(self, request: HttpRequest) -> bool:
         return request.user.has_perm("clusters.change_discoverytoken")
@@ -99,8 +97,8 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("problem"))
     def why(self, token: DiscoveryToken) -> str:
-        return sentence(token.problem)
+        return format_stored_text(token.problem)
 
     @admin.display(description=_("created"), ordering="created_at")
     def created(self, token: DiscoveryToken) -> str:
-        return clock(token.created_at)
+        return format_time(token.created_at)

@@ -7,10 +7,10 @@ from clusters.admin.links import row_link
 from clusters.admin.readonly import (
     ReadOnlyAdmin,
     ValuesFilter,
-    clock,
-    data,
-    sentence,
-    took,
+    format_duration,
+    format_json,
+    format_stored_text,
+    format_time,
 )
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
@@ -61,31 +61,31 @@ class StepAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("operation"), ordering="operation__created_at")
     def of_operation(self, step: StepRecord) -> str:
-        return _link(step.operation)
+        return _operation_link(step.operation)
 
     @admin.display(description=_("cause"))
     def why(self, step: StepRecord) -> str:
-        return sentence(step.cause)
+        return format_stored_text(step.cause)
 
     @admin.display(description=_("message"))
     def said(self, step: StepRecord) -> str:
-        return sentence(step.message)
+        return format_stored_text(step.message)
 
     @admin.display(description=_("started at"), ordering="started_at")
     def began(self, step: StepRecord) -> str:
-        return clock(step.started_at) if step.started_at else "-"
+        return format_time(step.started_at) if step.started_at else "-"
 
     @admin.display(description=_("duration"))
     def time(self, step: StepRecord) -> str:
-        return took(step.started_at, step.finished_at)
+        return format_duration(step.started_at, step.finished_at)
 
     @admin.display(description=_("progress"))
     def progress_data(self, step: StepRecord) -> str:
-        return data(step.progress)
+        return format_json(step.progress)
 
     @admin.display(description=_("result"))
     def result_data(self, step: StepRecord) -> str:
-        return data(step.result)
+        return format_json(step.result)
 
 
 @admin.register(Event)
@@ -111,21 +111,21 @@ class EventAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("at"), ordering="at")
     def when(self, event: Event) -> str:
-        return clock(event.at)
+        return format_time(event.at)
 
     @admin.display(description=_("operation"), ordering="operation__created_at")
     def of_operation(self, event: Event) -> str:
-        return _link(event.operation)
+        return _operation_link(event.operation)
 
     @admin.display(description=_("message"))
     def message(self, event: Event) -> str:
-        return sentence(event.text)
+        return format_stored_text(event.text)
 
     @admin.display(description=_("data"))
     def data_shown(self, event: Event) -> str:
-        return data(event.data)
+        return format_json(event.data)
 
 
-def _link(operation: Operation) -> str:
+def _operation_link(operation: Operation) -> str:
     words = f"{operation.get_kind_display()} {operation.cluster_name}"
     return row_link(operation, words)

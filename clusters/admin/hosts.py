@@ -16,21 +16,21 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.actions import accept_engine
-from clusters.admin.asking import ask_for_each, asker
+from clusters.admin.asking import apply_to_each, get_actor
 from clusters.admin.links import list_link, row_link
-from clusters.admin.readonly import StatusFilter, sentence
+from clusters.admin.readonly import StatusFilter, format_stored_text
 from clusters.core.engine_address import (
     TLS_VARIABLES,
     engine_url,
-    is_of_this_machine,
+    is_local_url,
 )
 from clusters.core.errors import BackendError
-from clusters.core.names import is_label
-from clusters.core.rules import label_rule
+from clusters.core.names import is_dns_label
+from clusters.core.rules import dns_label_message
 from clusters.core.spec import HostKind
 from clusters.models import Host, Member
 from clusters.queries.texts import translate
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 
 class HostForm(forms.ModelForm):
@@ -52,17 +52,17 @@ class HostForm(forms.ModelForm):
 
     def clean_name(self) -> str:
         name: str = self.cleaned_data["name"]
-        if not is_label(name):
-            raise ValidationError(translate(label_rule()), code="name_invalid")
+        if not is_dns_label(name):
+            raise ValidationError(translate(dns_label_message()), code="name_invalid")
         return name
 
     def clean_address(self) -> str:
         address: str = self.cleaned_data["address"]
         is_new = self.instance.pk is None
-        return _read_address(address) if address or is_new else address
+        return _validate_address(address) if address or is_new else address
 
 
-def _read_address(written: str) -> str:
+def _validate_address(written: str) -> str:
     try:
         url = engine_url(written)
     except BackendError as error:
@@ -70,7 +70,7 @@ def _read_address(written: str) -> str:
         words = " ".join(map(translate, said))
         raise ValidationError(words, code="address_invalid") from error
     has_tls = any(os.environ.get(name) for name in TLS_VARIABLES)
-    if url.startswith("tcp:") and not is_of_this_machine(url) and not has_tls:
+    if url.startswith("tcp:") and not is_local_url(url) and not has_tls:
         raise ValidationError(
             gettext(
                 "Plain tcp:// is accepted only for this machine: anyone who can "
@@ -137,11 +137,11 @@ class HostAdmin(admin.ModelAdmin):
         """After another engine was found at the address of a host."""
 
         def ask(host: Host) -> str:
-            accept_engine(asker(request), host.name)
+            accept_engine(get_actor(request), host.name)
             words = gettext("Accepted the engine of %s. Checking the host again.")
             return words % host.name
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     # Removal
 
@@ -173,7 +173,7 @@ class HostAdmin(admin.ModelAdmin):
         try:
             return super().delete_view(request, object_id, extra_context)
         except ProtectedError:
-            messages.error(request, _REFUSAL)
+            messages.error(request, _HOST_IN_USE)
             return HttpResponseRedirect(request.get_full_path())
 
     def changelist_view(
@@ -182,7 +182,7 @@ class HostAdmin(admin.ModelAdmin):
         try:
             return super().changelist_view(request, extra_context)
         except ProtectedError:
-            messages.error(request, _REFUSAL)
+            messages.error(request, _HOST_IN_USE)
             return HttpResponseRedirect(request.get_full_path())
 
     # The list
@@ -210,8 +210,10 @@ class HostAdmin(admin.ModelAdmin):
         seen = getattr(host, "observation", None)
         if seen is None:
             return gettext("Not checked yet.")
-        said = [sentence(seen.facts.get(name)) for name in ("reason", "cure")]
-        return " ".join([word(seen.status), *(words for words in said if words != "-")])
+        said = [format_stored_text(seen.facts.get(name)) for name in ("reason", "cure")]
+        return " ".join(
+            [translate_code(seen.status), *(words for words in said if words != "-")]
+        )
 
     @admin.display(description=_("engine"))
     def engine(self, host: Host) -> str:
@@ -232,4 +234,4 @@ def _facts(host: Host) -> dict[str, Any]:
     return seen.facts if seen else {}
 
 
-_REFUSAL = _("Nothing was deleted: the host has just been given a member.")
+_HOST_IN_USE = _("Nothing was deleted: the host has just been given a member.")

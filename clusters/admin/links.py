@@ -16,15 +16,15 @@ def row_link(row: Model | None, words: object = "") -> SafeString | str:
     """A link to a row's own page in the admin site; a dash when there is no row."""
     if row is None:
         return "-"
-    url = reverse(f"admin:{_name(type(row))}_change", args=[quote(row.pk)])
+    url = reverse(f"admin:{_admin_url_prefix(type(row))}_change", args=[quote(row.pk)])
     return format_html('<a href="{}">{}</a>', url, words or row)
 
 
 def list_link(model: type[Model], words: object, **filters: str | int) -> SafeString:
     """A link to a filtered list in the admin site."""
-    url = reverse(f"admin:{_name(model)}_changelist")
+    url = reverse(f"admin:{_admin_url_prefix(model)}_changelist")
     return format_html('<a href="{}?{}">{}</a>', url, urlencode(filters), words)
 
 
-def _name(model: type[Model]) -> str:
+def _admin_url_prefix(model: type[Model]) -> str:
     return f"{model._meta.app_label}_{model._meta.model_name}"  # noqa: SLF001 (public)

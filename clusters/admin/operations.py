@@ -11,27 +11,27 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.asking import ask_for_each, asker, started
+from clusters.admin.asking import apply_to_each, format_started, get_actor
 from clusters.admin.links import list_link, operation_url, row_link
 from clusters.admin.readonly import (
     ReadOnlyAdmin,
-    Unchangeable,
+    ReadOnlyMixin,
     ValuesFilter,
-    clock,
-    data,
-    quoted,
-    sentence,
-    took,
+    format_duration,
+    format_json,
+    format_lines,
+    format_stored_text,
+    format_time,
 )
 from clusters.core.errors import PanelError
 from clusters.core.operations import OPERATIONS
 from clusters.core.text import say
 from clusters.models import Event, Host, Operation, StepRecord
-from clusters.queries.texts import evidence
-from clusters.queries.words import actor, word
+from clusters.queries.texts import translate_evidence
+from clusters.queries.words import format_actor, translate_code
 
 
-class StepInline(Unchangeable, admin.TabularInline):
+class StepInline(ReadOnlyMixin, admin.TabularInline):
     """The steps of an operation, in the order of its plan."""
 
     model = StepRecord
@@ -53,7 +53,7 @@ class StepInline(Unchangeable, admin.TabularInline):
 
     @admin.display(description=_("kind"))
     def what(self, step: StepRecord) -> str:
-        return word(step.kind)
+        return translate_code(step.kind)
 
     @admin.display(description=_("host"))
     def where(self, step: StepRecord) -> str:
@@ -61,15 +61,15 @@ class StepInline(Unchangeable, admin.TabularInline):
 
     @admin.display(description=_("duration"))
     def time(self, step: StepRecord) -> str:
-        return took(step.started_at, step.finished_at)
+        return format_duration(step.started_at, step.finished_at)
 
     @admin.display(description=_("cause"))
     def why(self, step: StepRecord) -> str:
-        return sentence(step.cause)
+        return format_stored_text(step.cause)
 
     @admin.display(description=_("message"))
     def said(self, step: StepRecord) -> str:
-        return sentence(step.message)
+        return format_stored_text(step.message)
 
 
 @admin.register(Operation)
@@ -127,54 +127,56 @@ class OperationAdmin(ReadOnlyAdmin):
     @admin.action(permissions=["ask"], description=_("Retry"))
     def retry(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
         def ask(operation: Operation) -> SafeString:
-            _may_ask(request, operation)
-            return started(actions.retry_operation(asker(request), operation.pk))
+            _check_permission(request, operation)
+            return format_started(
+                actions.retry_operation(get_actor(request), operation.pk)
+            )
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["ask"], description=_("Cancel"))
     def cancel(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
         def ask(operation: Operation) -> str:
-            _may_ask(request, operation)
-            actions.cancel_operation(asker(request), operation.pk)
+            _check_permission(request, operation)
+            actions.cancel_operation(get_actor(request), operation.pk)
             return gettext(
                 "Cancelling the operation on %(cluster)s. "
                 "It stops after the current step."
             ) % {"cluster": operation.cluster_name}
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["ask"], description=_("Pause"))
     def pause(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
         def ask(operation: Operation) -> str:
-            _may_ask(request, operation)
-            actions.pause_operation(asker(request), operation.pk)
+            _check_permission(request, operation)
+            actions.pause_operation(get_actor(request), operation.pk)
             words = gettext(
                 "%(cluster)s: the operation will pause before the next member."
             )
             return words % {"cluster": operation.cluster_name}
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["ask"], description=_("Resume"))
     def resume(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
         def ask(operation: Operation) -> str:
-            _may_ask(request, operation)
-            actions.resume_operation(asker(request), operation.pk)
+            _check_permission(request, operation)
+            actions.resume_operation(get_actor(request), operation.pk)
             words = gettext("%(cluster)s: the operation was resumed.")
             return words % {"cluster": operation.cluster_name}
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["ask"], description=_("Roll back the latest member"))
     def take_back(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
         def ask(operation: Operation) -> str:
-            _may_ask(request, operation)
-            actions.take_member_back(asker(request), operation.pk)
+            _check_permission(request, operation)
+            actions.roll_back_member(get_actor(request), operation.pk)
             words = gettext("%(cluster)s: one member is being rolled back.")
             return words % {"cluster": operation.cluster_name}
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     def has_ask_permission(self, request: HttpRequest) -> bool:
         return any(map(request.user.has_perm, map(_permission, OPERATIONS)))
@@ -185,11 +187,11 @@ class OperationAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("by"), ordering="actor_name")
     def by(self, operation: Operation) -> str:
-        return actor(operation.actor_name)
+        return format_actor(operation.actor_name)
 
     @admin.display(description=_("requested at"), ordering="created_at")
     def asked_at(self, operation: Operation) -> str:
-        return clock(operation.created_at)
+        return format_time(operation.created_at)
 
     @admin.display(description=_("steps done"))
     def steps_done(self, operation: Operation) -> str:
@@ -217,26 +219,26 @@ class OperationAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("explanation"))
     def why(self, operation: Operation) -> str:
-        return sentence(operation.explanation)
+        return format_stored_text(operation.explanation)
 
     @admin.display(description=_("what to do"))
     def do(self, operation: Operation) -> str:
-        return sentence(operation.advice)
+        return format_stored_text(operation.advice)
 
     @admin.display(description=_("evidence"))
     def evidence_lines(self, operation: Operation) -> str:
-        return quoted(evidence(operation.evidence))
+        return format_lines(translate_evidence(operation.evidence))
 
     @admin.display(description=_("request"))
     def asked(self, operation: Operation) -> str:
-        return data(operation.request)
+        return format_json(operation.request)
 
     @admin.display(description=_("plan"))
     def frozen_plan(self, operation: Operation) -> str:
-        return data(operation.plan)
+        return format_json(operation.plan)
 
 
-def _may_ask(request: HttpRequest, operation: Operation) -> None:
+def _check_permission(request: HttpRequest, operation: Operation) -> None:
     if not request.user.has_perm(_permission(operation.kind)):
         raise PanelError(
             say("You are not allowed to request this kind of operation."),

@@ -7,13 +7,13 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.asking import ask_for_each, asker
-from clusters.admin.readonly import ReadOnlyAdmin, sentence
+from clusters.admin.asking import apply_to_each, get_actor
+from clusters.admin.readonly import ReadOnlyAdmin, format_stored_text
 from clusters.models import Place
 
 
 @admin.register(Place)
-class PlaceAdmin(ReadOnlyAdmin):
+class DestinationAdmin(ReadOnlyAdmin):
     """They are added and removed on the panel's own pages."""
 
     list_display = ("name", "address", "is_encrypted", "looked_at", "why")
@@ -29,10 +29,10 @@ class PlaceAdmin(ReadOnlyAdmin):
     @admin.action(permissions=["look"], description=_("Check now"))
     def look(self, request: HttpRequest, chosen: QuerySet[Place]) -> None:
         def ask(place: Place) -> str:
-            actions.look_at_place(asker(request), place.name)
+            actions.check_destination(get_actor(request), place.name)
             return gettext("Checking the destination %s.") % place
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.display(description=_("address"))
     def address(self, place: Place) -> str:
@@ -40,8 +40,8 @@ class PlaceAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("reason"))
     def why(self, place: Place) -> str:
-        return sentence(place.reason)
+        return format_stored_text(place.reason)
 
     @admin.display(description=_("what to do"))
     def todo(self, place: Place) -> str:
-        return sentence(place.cure)
+        return format_stored_text(place.cure)

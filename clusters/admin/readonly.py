@@ -14,11 +14,11 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.queries.texts import stored
-from clusters.queries.words import word
+from clusters.queries.texts import translate_stored
+from clusters.queries.words import translate_code
 
 
-class Unchangeable:
+class ReadOnlyMixin:
     """For an admin or an inline: whoever may view may look, and that is all."""
 
     def has_add_permission(
@@ -37,7 +37,7 @@ class Unchangeable:
         return False
 
 
-class ReadOnlyAdmin(Unchangeable, admin.ModelAdmin):
+class ReadOnlyAdmin(ReadOnlyMixin, admin.ModelAdmin):
     """An admin that only shows."""
 
     list_per_page = 50
@@ -56,7 +56,7 @@ class StatusFilter(admin.SimpleListFilter):
     ) -> list[tuple[str, str]]:
         rows = model_admin.model._default_manager  # noqa: SLF001 (public)
         statuses = set(rows.values_list(self.path, flat=True)) - {None}
-        return [(status, _spoken(status)) for status in sorted(statuses)]
+        return [(status, _status_label(status)) for status in sorted(statuses)]
 
     def queryset(self, request: HttpRequest, queryset: QuerySet) -> QuerySet:
         chosen = self.value()
@@ -72,46 +72,46 @@ class ValuesFilter(admin.AllValuesFieldListFilter):
             yield {**choice, "display": f"{name or gettext('none')}{space}{count}"}
 
 
-def status_of(row: Model) -> str:
+def format_status(row: Model) -> str:
     """What was last seen of a row."""
     seen = getattr(row, "observation", None)
-    return _spoken(seen.status) if seen else "-"
+    return _status_label(seen.status) if seen else "-"
 
 
-def _spoken(status: str) -> str:
-    return word(status).replace("_", " ")
+def _status_label(status: str) -> str:
+    return translate_code(status).replace("_", " ")
 
 
-def clock(at: datetime) -> str:
+def format_time(at: datetime) -> str:
     """A time to the second, as logs have it."""
     return date_format(at, "Y-m-d H:i:s")
 
 
-def took(began: datetime | None, ended: datetime | None) -> str:
+def format_duration(began: datetime | None, ended: datetime | None) -> str:
     if began is None or ended is None:
         return "-"
     seconds = f"{(ended - began).total_seconds():.2f}"
     return gettext("{n} s").replace("{n}", seconds)
 
 
-def sentence(text: Mapping[str, Any] | None) -> str:
-    return stored(text) or "-"
+def format_stored_text(text: Mapping[str, Any] | None) -> str:
+    return translate_stored(text) or "-"
 
 
 # It can be long, and is then read by keyboard too.
-_SCROLLS = '<pre tabindex="0">{}</pre>'
+_SCROLLABLE_PRE = '<pre tabindex="0">{}</pre>'
 
 
-def data(value: object) -> SafeString | str:
+def format_json(value: object) -> SafeString | str:
     """Stored data as indented JSON."""
     if not value:
         return "-"
     written = json.dumps(value, indent=2, ensure_ascii=False, sort_keys=True)
-    return format_html(_SCROLLS, written)
+    return format_html(_SCROLLABLE_PRE, written)
 
 
-def quoted(lines: Sequence[str]) -> SafeString | str:
+def format_lines(lines: Sequence[str]) -> SafeString | str:
     """Lines that came from outside, as they are."""
     if not lines:
         return "-"
-    return format_html(_SCROLLS, "\n".join(map(str, lines)))
+    return format_html(_SCROLLABLE_PRE, "\n".join(map(str, lines)))

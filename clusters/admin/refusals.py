@@ -7,12 +7,12 @@ from django import forms
 from django.contrib import admin
 from django.http import HttpRequest, HttpResponse
 
-from clusters.admin.asking import Answered, told
+from clusters.admin.asking import ActionRequest, format_error
 from clusters.core.errors import PanelError, SpecError
 from clusters.queries.texts import translate
 
 
-class AskingAdmin(admin.ModelAdmin):
+class ActionModelAdmin(admin.ModelAdmin):
     """An admin whose rows the desk writes."""
 
     def changeform_view(
@@ -26,17 +26,17 @@ class AskingAdmin(admin.ModelAdmin):
         try:
             return super().changeform_view(request, object_id, form_url, extra_context)
         except PanelError as refusal:
-            cast("Answered", request).refusal = refusal
+            cast("ActionRequest", request).refusal = refusal
             return super().changeform_view(request, object_id, form_url, extra_context)
 
 
-def answered(form: type[forms.ModelForm], request: HttpRequest) -> type[Any]:
+def form_with_error(form: type[forms.ModelForm], request: HttpRequest) -> type[Any]:
     """The form, which knows what the desk said to it before."""
     refusal = getattr(request, "refusal", None)
     return type(form.__name__, (form,), {"refusal": refusal})
 
 
-def complain(
+def add_action_errors(
     form: forms.ModelForm,
     refusal: PanelError | None,
     prefixes: Mapping[str, str] | None = None,
@@ -45,16 +45,16 @@ def complain(
 
     `prefixes` says how the form names the fields within another field.
     """
-    for field, words in _complaints(refusal):
+    for field, words in _field_errors(refusal):
         name = field
         for inner, written in (prefixes or {}).items():
             name = name.replace(inner, written)
         form.add_error(name if name in form.fields else None, words)
 
 
-def _complaints(refusal: PanelError | None) -> Iterator[tuple[str, str]]:
+def _field_errors(refusal: PanelError | None) -> Iterator[tuple[str, str]]:
     if isinstance(refusal, SpecError):
         for problem in refusal.problems:
             yield problem.field, translate(problem.text)
     elif refusal is not None:
-        yield "", told(refusal)
+        yield "", format_error(refusal)

@@ -3,10 +3,10 @@
 from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
 from django.core.exceptions import PermissionDenied
 
-from clusters.models.roles import only_looks
+from clusters.models.roles import is_viewer
 
 
-class OnlyLooks:
+class ViewerBackend:
     """Stands before Django's own backend and takes away all that changes something.
 
     Nobody logs in by it, and it has no users: it only answers for permissions.
@@ -22,6 +22,6 @@ class OnlyLooks:
         row: object | None = None,
     ) -> bool:
         _, _, codename = permission.partition(".")
-        if not codename.startswith("view_") and only_looks(user):
+        if not codename.startswith("view_") and is_viewer(user):
             raise PermissionDenied
         return False

@@ -8,14 +8,19 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.admin.changing import action_links
 from clusters.admin.links import list_link, row_link
-from clusters.admin.readonly import ReadOnlyAdmin, StatusFilter, data, status_of
+from clusters.admin.readonly import (
+    ReadOnlyAdmin,
+    StatusFilter,
+    format_json,
+    format_status,
+)
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Check, Installation, Member, Observation, PortLease
-from clusters.queries.texts import stored
-from clusters.queries.words import word
+from clusters.queries.texts import translate_stored
+from clusters.queries.words import translate_code
 
 
-class OwnStatusFilter(StatusFilter):
+class ObservationStatusFilter(StatusFilter):
     """The same, for what was seen itself."""
 
     path = "status"
@@ -61,7 +66,7 @@ class MemberAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("status"), ordering="observation__status")
     def status(self, member: Member) -> str:
-        return status_of(member)
+        return format_status(member)
 
     @admin.display(description=_("last seen"))
     def seen(self, member: Member) -> str:
@@ -79,7 +84,7 @@ class ObservationAdmin(ReadOnlyAdmin):
     """The latest look at each cluster, member, host and discovery store."""
 
     list_display = ("subject", "seen_as", "since", "seen_at")
-    list_filter = (OwnStatusFilter,)
+    list_filter = (ObservationStatusFilter,)
     search_fields = (
         "cluster__name",
         "member__name",
@@ -104,11 +109,11 @@ class ObservationAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("status"), ordering="status")
     def seen_as(self, seen: Observation) -> str:
-        return word(seen.status)
+        return translate_code(seen.status)
 
     @admin.display(description=_("facts"))
     def facts_shown(self, seen: Observation) -> str:
-        return data(seen.facts)
+        return format_json(seen.facts)
 
 
 @admin.register(Check)
@@ -138,12 +143,15 @@ class CheckAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("lines"))
     def found(self, check: Check) -> str:
-        lines = ((word(x["level"]), x["code"], stored(x["text"])) for x in check.lines)
+        lines = (
+            (translate_code(x["level"]), x["code"], translate_stored(x["text"]))
+            for x in check.lines
+        )
         return format_html_join("", "<p><b>{}</b> {}: {}</p>", lines) or "-"
 
     @admin.display(description=_("configuration"))
     def definition(self, check: Check) -> str:
-        return data(check.spec)
+        return format_json(check.spec)
 
 
 @admin.register(PortLease)

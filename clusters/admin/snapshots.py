@@ -12,11 +12,11 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.asking import ask_for_each, asker
-from clusters.admin.readonly import ReadOnlyAdmin, clock, data
-from clusters.core.snapshots import Manifest, agreement, reason_label
+from clusters.admin.asking import apply_to_each, get_actor
+from clusters.admin.readonly import ReadOnlyAdmin, format_json, format_time
+from clusters.core.snapshots import Manifest, describe_agreement, reason_label
 from clusters.models import Snapshot
-from clusters.queries.snapshots import rows_of
+from clusters.queries.snapshots import snapshot_rows
 from clusters.queries.texts import translate
 
 
@@ -64,7 +64,9 @@ class SnapshotAdmin(ReadOnlyAdmin):
         """Compute the expiry once for the whole page."""
         page = super().get_changelist_instance(request)
         shown = Snapshot.objects.filter(pk__in=[row.pk for row in page.result_list])
-        listed = {r.id: r for r in rows_of(shown.prefetch_related("copies__place"))}
+        listed = {
+            r.id: r for r in snapshot_rows(shown.prefetch_related("copies__place"))
+        }
         for row in page.result_list:
             row.listed = listed.get(str(row.pk))
         return page
@@ -75,42 +77,42 @@ class SnapshotAdmin(ReadOnlyAdmin):
     @admin.action(permissions=["keep"], description=_("Pin"))
     def pin(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
         def ask(row: Snapshot) -> str:
-            kept = actions.pin_snapshot(asker(request), row.pk, pinned=True)
+            kept = actions.pin_snapshot(get_actor(request), row.pk, pinned=True)
             return gettext("%s is pinned.") % kept
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["keep"], description=_("Unpin"))
     def unpin(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
         def ask(row: Snapshot) -> str:
-            kept = actions.pin_snapshot(asker(request), row.pk, pinned=False)
+            kept = actions.pin_snapshot(get_actor(request), row.pk, pinned=False)
             return gettext("%s is not pinned.") % kept
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["keep"], description=_("Verify"))
     def prove(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
         def ask(row: Snapshot) -> str:
-            operation = actions.prove_snapshot(asker(request), row.pk)
+            operation = actions.verify_snapshot(get_actor(request), row.pk)
             return (
                 gettext("Started verifying the snapshot of %s.")
                 % operation.cluster_name
             )
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.action(permissions=["keep"], description=_("Delete with their files"))
     def remove(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
         def ask(row: Snapshot) -> str:
             return gettext("%s was deleted.") % actions.delete_snapshot(
-                asker(request), row.pk
+                get_actor(request), row.pk
             )
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     @admin.display(description=_("taken"), ordering="taken_at")
     def taken(self, row: Snapshot) -> str:
-        return clock(row.taken_at)
+        return format_time(row.taken_at)
 
     @admin.display(description=_("size"), ordering="size")
     def bytes(self, row: Snapshot) -> str:
@@ -118,7 +120,7 @@ class SnapshotAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("members"))
     def members(self, row: Snapshot) -> str:
-        return translate(agreement(Manifest.from_json(row.manifest)))
+        return translate(describe_agreement(Manifest.from_json(row.manifest)))
 
     @admin.display(description=_("reason"))
     def reason(self, row: Snapshot) -> str:
@@ -127,7 +129,11 @@ class SnapshotAdmin(ReadOnlyAdmin):
     @admin.display(description=_("expires"))
     def expires(self, row: Snapshot) -> str:
         listed = getattr(row, "listed", None) or queries.snapshot_row(row.pk)
-        return clock(listed.expires_at) if listed.expires_at else gettext("no expiry")
+        return (
+            format_time(listed.expires_at)
+            if listed.expires_at
+            else gettext("no expiry")
+        )
 
     @admin.display(description=_("file"))
     def file(self, row: Snapshot) -> SafeString:
@@ -145,4 +151,4 @@ class SnapshotAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("manifest"))
     def description(self, row: Snapshot) -> SafeString | str:
-        return data(row.manifest)
+        return format_json(row.manifest)

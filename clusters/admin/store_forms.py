@@ -10,7 +10,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
-from clusters.admin.refusals import complain
+from clusters.admin.refusals import add_action_errors
 from clusters.core.errors import PanelError, SpecError
 from clusters.core.meeting import StoreAccess
 from clusters.core.request import StoreRequest
@@ -19,22 +19,22 @@ from clusters.core.request_fields import (
     EXTERNAL_STORE_FIELDS,
     MANAGED_STORE_FIELDS,
     STORE_FIELDS,
-    said,
+    with_field_defaults,
 )
 from clusters.forms import request_fields
 from clusters.models import Store
 from clusters.queries.texts import translate
 
 # `key` is what makes a request one, at each other form.
-_OF_KEY = "secret_key"
-MANAGED = tuple(MANAGED_STORE_FIELDS)
-EXTERNAL = (
+_CLIENT_KEY_FIELD = "secret_key"
+MANAGED_FIELD_NAMES = tuple(MANAGED_STORE_FIELDS)
+EXTERNAL_FIELD_NAMES = (
     *EXTERNAL_STORE_FIELDS,
-    *(_OF_KEY if name == "key" else name for name in ACCESS_FIELDS),
+    *(_CLIENT_KEY_FIELD if name == "key" else name for name in ACCESS_FIELDS),
 )
 
 
-class Pem(forms.Textarea):
+class PemTextarea(forms.Textarea):
     """A text that goes in and never comes back, also when the form does."""
 
     def get_context(self, name: str, value: Any, attrs: Any) -> dict[str, Any]:
@@ -68,7 +68,7 @@ class StoreForm(forms.ModelForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(request_fields(STORE_FIELDS | ACCESS_FIELDS))
-        self.fields[_OF_KEY] = self.fields.pop("key")
+        self.fields[_CLIENT_KEY_FIELD] = self.fields.pop("key")
         self.fields["name"].required = True
         self.fields["protocol"] = forms.ChoiceField(
             label=_("Protocol"),
@@ -79,8 +79,8 @@ class StoreForm(forms.ModelForm):
         self.fields["host"] = forms.ChoiceField(
             label=_("Host"), choices=[("", "-"), *hosts], required=False
         )
-        for name in ("ca", "cert", _OF_KEY):
-            self.fields[name].widget = Pem({"rows": 3})
+        for name in ("ca", "cert", _CLIENT_KEY_FIELD):
+            self.fields[name].widget = PemTextarea({"rows": 3})
         self.fields["password"] = forms.CharField(
             label=_("Password"),
             required=False,
@@ -94,26 +94,30 @@ class StoreForm(forms.ModelForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        if any(cleaned.get(name) for name in EXTERNAL):
+        if any(cleaned.get(name) for name in EXTERNAL_FIELD_NAMES):
             self._reject_mixed_fields(cleaned)
         for name in self.fields:
             if self.data.get(f"cleared-{name}") and not self.data.get(name):
                 self.add_error(name, _CLEARED)
-        complain(self, self.refusal, {"key": _OF_KEY})
+        add_action_errors(self, self.refusal, {"key": _CLIENT_KEY_FIELD})
         return cleaned
 
     def _reject_mixed_fields(self, cleaned: dict[str, Any]) -> None:
         if not cleaned.get("member_url"):
             words = gettext("Required for an existing store.")
             self.add_error("member_url", words)
-        for name in MANAGED:
+        for name in MANAGED_FIELD_NAMES:
             if cleaned.get(name):
                 self.add_error(name, _MIXED)
 
     def store_request(self) -> StoreRequest:
         answers = self.cleaned_data
-        access = said(ACCESS_FIELDS, {**answers, "key": answers[_OF_KEY]})
-        return StoreRequest(**said(STORE_FIELDS, answers), access=StoreAccess(**access))
+        access = with_field_defaults(
+            ACCESS_FIELDS, {**answers, "key": answers[_CLIENT_KEY_FIELD]}
+        )
+        return StoreRequest(
+            **with_field_defaults(STORE_FIELDS, answers), access=StoreAccess(**access)
+        )
 
 
 _CLEARED = _(
@@ -126,7 +130,7 @@ _MIXED = _(
 )
 
 
-class OpennessForm(forms.ModelForm):
+class AnonymousAccessForm(forms.ModelForm):
     """All that may change of a store."""
 
     refusal: ClassVar[PanelError | None] = None
@@ -139,11 +143,11 @@ class OpennessForm(forms.ModelForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        complain(self, self.refusal)
+        add_action_errors(self, self.refusal)
         return cleaned
 
 
-class EndForm(forms.Form):
+class StoreDeleteForm(forms.Form):
     """The name of a store, typed once more. The desk judges it."""
 
     confirm = forms.CharField(

@@ -14,26 +14,31 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.asking import Answered, ask_for_each, asker, told
+from clusters.admin.asking import ActionRequest, apply_to_each, format_error, get_actor
 from clusters.admin.links import list_link, operation_url, row_link
-from clusters.admin.readonly import StatusFilter, clock, sentence, status_of
-from clusters.admin.refusals import AskingAdmin, answered
+from clusters.admin.readonly import (
+    StatusFilter,
+    format_status,
+    format_stored_text,
+    format_time,
+)
+from clusters.admin.refusals import ActionModelAdmin, form_with_error
 from clusters.admin.store_forms import (
-    EXTERNAL,
-    MANAGED,
-    EndForm,
-    OpennessForm,
+    EXTERNAL_FIELD_NAMES,
+    MANAGED_FIELD_NAMES,
+    AnonymousAccessForm,
+    StoreDeleteForm,
     StoreForm,
 )
 from clusters.core.errors import PanelError, SpecError
 from clusters.models import DiscoveryToken, Store
 
-_REQUEST = (
+_CREATE_FIELDSETS = (
     (None, {"fields": ("name", "protocol", "once")}),
-    (_("New store, run by the panel"), {"fields": MANAGED}),
-    (_("Existing store"), {"fields": EXTERNAL}),
+    (_("New store, run by the panel"), {"fields": MANAGED_FIELD_NAMES}),
+    (_("Existing store"), {"fields": EXTERNAL_FIELD_NAMES}),
 )
-_SHOWN = (
+_READONLY_FIELDS = (
     "name",
     "protocol",
     "of_cluster",
@@ -49,7 +54,7 @@ _SHOWN = (
 
 
 @admin.register(Store)
-class StoreAdmin(AskingAdmin):
+class StoreAdmin(ActionModelAdmin):
     """Where members of clusters register to find one another."""
 
     list_display = ("name", "status", "protocol", "of_cluster", "anonymous", "created")
@@ -61,13 +66,16 @@ class StoreAdmin(AskingAdmin):
 
     def get_fieldsets(self, request: HttpRequest, obj: Store | None = None) -> Any:
         if obj is None:
-            return _REQUEST
-        return ((None, {"fields": ("anonymous",)}), (_("Store"), {"fields": _SHOWN}))
+            return _CREATE_FIELDSETS
+        return (
+            (None, {"fields": ("anonymous",)}),
+            (_("Store"), {"fields": _READONLY_FIELDS}),
+        )
 
     def get_readonly_fields(
         self, request: HttpRequest, obj: Store | None = None
     ) -> tuple[str, ...]:
-        return _SHOWN if obj else ()
+        return _READONLY_FIELDS if obj else ()
 
     def get_form(
         self,
@@ -76,7 +84,7 @@ class StoreAdmin(AskingAdmin):
         change: bool = False,  # noqa: FBT001, FBT002 (Django's signature)
         **kwargs: Any,
     ) -> type[ModelForm]:
-        return answered(OpennessForm if obj else StoreForm, request)
+        return form_with_error(AnonymousAccessForm if obj else StoreForm, request)
 
     def render_change_form(
         self, request: HttpRequest, context: dict[str, Any], *args: Any, **kwargs: Any
@@ -93,13 +101,13 @@ class StoreAdmin(AskingAdmin):
     ) -> None:
         if not isinstance(form, StoreForm):
             opened = form.cleaned_data["anonymous"]
-            actions.change_store(asker(request), obj.name, anonymous=opened)
+            actions.change_store(get_actor(request), obj.name, anonymous=opened)
             return
-        wanted, answer = form.store_request(), cast("Answered", request)
+        wanted, answer = form.store_request(), cast("ActionRequest", request)
         if wanted.is_external:
-            made = actions.add_external_store(asker(request), wanted)
+            made = actions.add_external_store(get_actor(request), wanted)
         else:
-            who = asker(request, key=form.cleaned_data["once"])
+            who = get_actor(request, key=form.cleaned_data["once"])
             answer.operation = actions.create_managed_store(who, wanted)
             made = Store.objects.get(name=wanted.name)
         obj.pk, obj.name = made.pk, made.name
@@ -125,20 +133,20 @@ class StoreAdmin(AskingAdmin):
             raise PermissionDenied
         if store is None:
             raise Http404
-        form = EndForm(request.POST or None)
+        form = StoreDeleteForm(request.POST or None)
         if form.is_valid():
             try:
                 return self._delete(request, store, form.cleaned_data["confirm"])
             except SpecError as refusal:
                 form.add_problems(refusal)
             except PanelError as refusal:
-                messages.error(request, told(refusal))
+                messages.error(request, format_error(refusal))
         return self._render_confirmation(request, store, form)
 
     def _delete(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
         going, name = Store.objects.filter(pk=store.pk), store.name
         len(going)  # read now: afterwards it may be gone
-        operation = actions.delete_store(asker(request), name, confirm=confirm)
+        operation = actions.delete_store(get_actor(request), name, confirm=confirm)
         self.log_deletions(request, going)
         if operation is not None:
             return HttpResponseRedirect(operation_url(operation.pk))
@@ -147,7 +155,7 @@ class StoreAdmin(AskingAdmin):
         return HttpResponseRedirect(reverse("admin:clusters_store_changelist"))
 
     def _render_confirmation(
-        self, request: HttpRequest, store: Store, form: EndForm
+        self, request: HttpRequest, store: Store, form: StoreDeleteForm
     ) -> HttpResponse:
         context = {
             **self.admin_site.each_context(request),
@@ -156,14 +164,16 @@ class StoreAdmin(AskingAdmin):
             "media": self.media,
             "form": form,
             "store": queries.store_page(store.name),
-            "removal": queries.removal_of(store.name) if store.is_managed else None,
+            "removal": queries.preview_removal(store.name)
+            if store.is_managed
+            else None,
         }
         template = "admin/clusters/store/delete.html"
         return TemplateResponse(request, template, context)
 
     # Should Django ever find another way here, the desk refuses: no name was typed.
     def delete_model(self, request: HttpRequest, obj: Store) -> None:
-        actions.delete_store(asker(request), obj.name, confirm="")
+        actions.delete_store(get_actor(request), obj.name, confirm="")
 
     def delete_queryset(self, request: HttpRequest, queryset: QuerySet[Store]) -> None:
         for store in queryset:
@@ -179,10 +189,10 @@ class StoreAdmin(AskingAdmin):
     @admin.action(permissions=["view"], description=_("Check now"))
     def look(self, request: HttpRequest, chosen: QuerySet[Store]) -> None:
         def ask(store: Store) -> str:
-            actions.look_at_store(asker(request), store.name)
+            actions.check_store(get_actor(request), store.name)
             return gettext("Checking %s.") % store.name
 
-        ask_for_each(request, chosen, ask)
+        apply_to_each(request, chosen, ask)
 
     # The list
 
@@ -192,11 +202,11 @@ class StoreAdmin(AskingAdmin):
 
     @admin.display(description=_("status"), ordering="observation__status")
     def status(self, store: Store) -> str:
-        return status_of(store)
+        return format_status(store)
 
     @admin.display(description=_("created"), ordering="created_at")
     def created(self, store: Store) -> str:
-        return clock(store.created_at)
+        return format_time(store.created_at)
 
     @admin.display(description=_("last seen"))
     def seen(self, store: Store) -> str:
@@ -206,7 +216,7 @@ class StoreAdmin(AskingAdmin):
     def why(self, store: Store) -> str:
         seen = getattr(store, "observation", None)
         facts = seen.facts if seen else {}
-        said = [sentence(facts.get(name)) for name in ("reason", "cure")]
+        said = [format_stored_text(facts.get(name)) for name in ("reason", "cure")]
         return " ".join(words for words in said if words != "-") or "-"
 
     @admin.display(description=_("address for members"))

@@ -12,13 +12,13 @@ from django.template.response import TemplateResponse
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.asking import Answered, asker
+from clusters.admin.asking import ActionRequest, get_actor
 from clusters.core.quantities import DAY
 from clusters.forms import DurationField
 from clusters.models import ApiToken
 
-_LONGEST = timedelta(days=365)
-_BEGINNING = 10
+_MAX_LIFETIME = timedelta(days=365)
+_PREFIX_LENGTH = 10
 
 
 class TokenForm(forms.ModelForm):
@@ -27,9 +27,9 @@ class TokenForm(forms.ModelForm):
     days = DurationField(
         unit=DAY,
         label=_("days"),
-        initial=_LONGEST.days,
+        initial=_MAX_LIFETIME.days,
         min_value=1,
-        max_value=_LONGEST.days,
+        max_value=_MAX_LIFETIME.days,
         help_text=_("Valid for this many days, at most 365."),
     )
 
@@ -77,11 +77,11 @@ class ApiTokenAdmin(admin.ModelAdmin):
         days = form.cleaned_data["days"]
         owner = obj.user.get_username()
         plain = actions.new_api_token(
-            asker(request), obj.name, days=days, username=owner
+            get_actor(request), obj.name, days=days, username=owner
         )
         made = ApiToken.objects.filter(user=obj.user, name=obj.name)
         obj.pk = made.latest("created").pk
-        cast("Answered", request).token = plain
+        cast("ActionRequest", request).token = plain
 
     def response_add(
         self, request: HttpRequest, obj: ApiToken, post_url_continue: str | None = None
@@ -91,14 +91,14 @@ class ApiTokenAdmin(admin.ModelAdmin):
             **self.admin_site.each_context(request),
             "title": _("New token"),
             "opts": self.opts,
-            "token": cast("Answered", request).token,
+            "token": cast("ActionRequest", request).token,
             "name": obj.name,
         }
         return TemplateResponse(request, "admin/clusters/apitoken/made.html", context)
 
     @admin.display(description=_("starts with"))
     def begins(self, token: ApiToken) -> str:
-        return f"{token.token_key[:_BEGINNING]}…"
+        return f"{token.token_key[:_PREFIX_LENGTH]}…"
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[ApiToken]:
         return super().get_queryset(request).order_by("-created")

@@ -12,9 +12,13 @@ from django.http import HttpRequest
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.actions.users import managers, refuse_last, restrict
+from clusters.actions.users import (
+    get_active_superuser_ids,
+    require_other_superuser,
+    set_viewer,
+)
 from clusters.core.errors import ConflictError
-from clusters.models.roles import only_looks, role_of
+from clusters.models.roles import is_viewer, role_of
 from clusters.queries.people import ROLES
 from clusters.queries.texts import translate
 
@@ -43,7 +47,7 @@ class UserForm(UserChangeForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         if "only_looks" in self.fields:  # not for those who may only view
-            self.fields["only_looks"].initial = only_looks(self.instance)
+            self.fields["only_looks"].initial = is_viewer(self.instance)
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
@@ -56,7 +60,7 @@ class UserForm(UserChangeForm):
 
     def _protect_last_admin(self, field: str) -> None:
         try:
-            refuse_last(self.instance)
+            require_other_superuser(self.instance)
         except ConflictError as error:
             self.add_error(field, translate(error.text))
 
@@ -100,7 +104,7 @@ class PanelUserAdmin(UserAdmin):
     ) -> None:
         super().save_model(request, obj, form, change)
         if "only_looks" in form.cleaned_data:
-            restrict(obj, looks=form.cleaned_data["only_looks"])
+            set_viewer(obj, looks=form.cleaned_data["only_looks"])
 
     def get_deleted_objects(
         self, objs: Iterable[Any], request: HttpRequest
@@ -109,7 +113,7 @@ class PanelUserAdmin(UserAdmin):
         users = list(objs)
         found = super().get_deleted_objects(users, request)
         going, counts, lacking, protected = found
-        if not managers() - {user.pk for user in users}:
+        if not get_active_superuser_ids() - {user.pk for user in users}:
             last = gettext("the last admin who can log in")
             protected = [*protected, last]
         return going, counts, lacking, protected
@@ -117,7 +121,7 @@ class PanelUserAdmin(UserAdmin):
     @admin.display(description=_("Read-only (Viewer)"), boolean=True)
     def only_looks(self, user: User) -> bool:
         """What those see who may not change it."""
-        return only_looks(user)
+        return is_viewer(user)
 
     @admin.display(description=_("role"))
     def role(self, user: User) -> str:

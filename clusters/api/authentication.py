@@ -49,7 +49,7 @@ class BearerAuthentication(TokenAuthentication):  # type: ignore[misc]  # untype
         return bool(super()._cleanup_token(auth_token))
 
 
-class Access:
+class StreamAccess:
     """What a request was let in by, to ask later whether that still holds."""
 
     def __init__(self, request: Request) -> None:
@@ -73,10 +73,12 @@ class Access:
         users = get_user_model().objects
         pk = session.get(SESSION_KEY, 0)
         user = users.filter(pk=pk, is_active=True).first()
-        return user is not None and _fits(user, session.get(HASH_SESSION_KEY, ""))
+        return user is not None and _session_hash_matches(
+            user, session.get(HASH_SESSION_KEY, "")
+        )
 
 
-def _fits(user: AbstractBaseUser, session_hash: str) -> bool:
+def _session_hash_matches(user: AbstractBaseUser, session_hash: str) -> bool:
     """Was the session made with the password of today?"""
     hashes = (user.get_session_auth_hash(), *user.get_session_auth_fallback_hash())
     return any(constant_time_compare(session_hash, each) for each in hashes)

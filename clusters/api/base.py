@@ -14,7 +14,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.views import APIView
 
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.fields import StrictSerializer
 from clusters.api.parsing import JsonParser
@@ -22,7 +22,7 @@ from clusters.api.schema import PanelSchema
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.models.operation import Via
 
-READS = ("GET", "HEAD")
+READ_METHODS = ("GET", "HEAD")
 _REQUEST_ID = re.compile(r"[A-Za-z0-9._-]{1,64}")
 
 
@@ -46,7 +46,7 @@ class ApiView(APIView):
 
     def get_throttles(self) -> list[Any]:
         """Who only looks at plans is not kept from changing something."""
-        if self.request.method in READS:
+        if self.request.method in READ_METHODS:
             return []
         return [CheckThrottle() if "dry_run" in self.request.GET else ChangeThrottle()]
 
@@ -59,19 +59,19 @@ class ApiView(APIView):
             request.accepted_media_type = self.problem_renderer.media_type
         return super().finalize_response(request, response, *args, **kwargs)
 
-    def get_actor(self, key: str = "") -> Asker:
+    def get_actor(self, key: str = "") -> Actor:
         user = cast(User, self.request.user)  # the permission class saw to it
-        return Asker(user=user, via=Via.REST, key=key)
+        return Actor(user=user, via=Via.REST, key=key)
 
 
-def asked(request: Request, query: type[StrictSerializer]) -> dict[str, Any]:
+def parse_query(request: Request, query: type[StrictSerializer]) -> dict[str, Any]:
     """The parameters after the question mark, all of them known."""
     parameters = query(data=request.query_params.dict())
     parameters.is_valid(raise_exception=True)
     return dict(parameters.validated_data)
 
 
-def page(
+def page_response(
     request: Request, results: list[dict[str, Any]], **cursor: str | int | None
 ) -> Response:
     """One page of a list, and the address of the next one."""

@@ -13,7 +13,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.api.base import ApiView
-from clusters.api.schema import openapi
+from clusters.api.schema import get_openapi_schema
 from clusters.core.old_names import OLD_ROUTES
 
 
@@ -24,7 +24,7 @@ class Schema(ApiView):
     renderer_classes = (OpenApiJsonRenderer, JSONRenderer, OpenApiYamlRenderer2)
 
     def get(self, _: Request) -> Response:
-        return Response(openapi())
+        return Response(get_openapi_schema())
 
 
 @extend_schema(exclude=True)
@@ -34,10 +34,10 @@ class Docs(ApiView):
     renderer_classes = (TemplateHTMLRenderer,)
 
     def get(self, _: Request) -> Response:
-        description = openapi()
+        description = get_openapi_schema()
         shown = {
-            "groups": groups(description),
-            "shapes": list(shapes(description)),
+            "groups": group_endpoints(description),
+            "shapes": list(list_components(description)),
             "old_routes": OLD_ROUTES.items(),
         }
         return Response(shown, template_name="api/docs.html")
@@ -50,7 +50,7 @@ class Docs(ApiView):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Row:
+class FieldRow:
     """A parameter or a field."""
 
     name: str
@@ -61,16 +61,16 @@ class Row:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Shape:
+class Component:
     """A body, or what is in an answer."""
 
     name: str
     text: str
-    rows: tuple[Row, ...]
+    rows: tuple[FieldRow, ...]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class AnswerLine:
+class ResponseRow:
     """One status that a call may answer."""
 
     status: str
@@ -85,7 +85,7 @@ class AnswerLine:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Call:
+class Endpoint:
     """One method of one address."""
 
     name: str
@@ -93,102 +93,104 @@ class Call:
     path: str
     summary: str
     text: str
-    parameters: tuple[Row, ...]
+    parameters: tuple[FieldRow, ...]
     body: str
-    answers: tuple[AnswerLine, ...]
-    problems: AnswerLine
+    answers: tuple[ResponseRow, ...]
+    problems: ResponseRow
 
 
-def groups(description: Mapping[str, Any]) -> dict[str, list[Call]]:
+def group_endpoints(description: Mapping[str, Any]) -> dict[str, list[Endpoint]]:
     """Group the calls by the first segment of their path; skip deprecated ones."""
-    found: dict[str, list[Call]] = {}
+    found: dict[str, list[Endpoint]] = {}
     for path, methods in description["paths"].items():
         word = path.removeprefix("/api/v1/").split("/")[0]
         for method, operation in methods.items():
             if not operation.get("deprecated"):
-                found.setdefault(word, []).append(_call(path, method, operation))
+                found.setdefault(word, []).append(_endpoint(path, method, operation))
     return found
 
 
-def _call(path: str, method: str, operation: Mapping[str, Any]) -> Call:
+def _endpoint(path: str, method: str, operation: Mapping[str, Any]) -> Endpoint:
     content = operation.get("requestBody", {}).get("content", {})
-    body = next((_body(media, each["schema"]) for media, each in content.items()), "")
-    return Call(
+    body = next(
+        (_body_type(media, each["schema"]) for media, each in content.items()), ""
+    )
+    return Endpoint(
         name=operation["operationId"],
         method=method.upper(),
         path=path,
         summary=operation.get("summary", ""),
         text=operation.get("description", ""),
-        parameters=tuple(map(_parameter, operation.get("parameters", ()))),
+        parameters=tuple(map(_parameter_row, operation.get("parameters", ()))),
         body=body,
-        answers=tuple(_answers(operation["responses"])),
-        problems=_problems(operation["responses"]),
+        answers=tuple(_response_rows(operation["responses"])),
+        problems=_error_row(operation["responses"]),
     )
 
 
-def _body(media: str, schema: Mapping[str, Any]) -> str:
+def _body_type(media: str, schema: Mapping[str, Any]) -> str:
     """The name of its shape; a file has none but its media type."""
-    return media if schema.get("format") == "binary" else _kind(schema)
+    return media if schema.get("format") == "binary" else _type_name(schema)
 
 
 def _is_problem(status: str) -> bool:
     return status >= "400"
 
 
-def _problems(responses: Mapping[str, Any]) -> AnswerLine:
+def _error_row(responses: Mapping[str, Any]) -> ResponseRow:
     """All of a call in one line: they differ in nothing but their status."""
     found = [status for status in responses if _is_problem(status)]
     ((media_type, content),) = responses[found[0]]["content"].items()
-    return AnswerLine(
+    return ResponseRow(
         status=" ".join(found),
         text="",
         media_type=media_type,
-        kind=_kind(content["schema"]),
+        kind=_type_name(content["schema"]),
     )
 
 
-def _parameter(found: Mapping[str, Any]) -> Row:
-    return Row(
+def _parameter_row(found: Mapping[str, Any]) -> FieldRow:
+    return FieldRow(
         name=found["name"],
         place=found["in"],
-        kind=_kind(found["schema"]),
+        kind=_type_name(found["schema"]),
         text=found.get("description", ""),
         is_needed=found.get("required", False),
     )
 
 
-def _answers(responses: Mapping[str, Any]) -> Iterator[AnswerLine]:
+def _response_rows(responses: Mapping[str, Any]) -> Iterator[ResponseRow]:
     for status, answer in responses.items():
         if _is_problem(status):
             continue
         if "content" not in answer:
             text = answer["description"]
-            yield AnswerLine(status=status, text=text, media_type="", kind="")
+            yield ResponseRow(status=status, text=text, media_type="", kind="")
         for media_type, content in answer.get("content", {}).items():
-            yield AnswerLine(
+            yield ResponseRow(
                 status=status,
                 text=answer["description"],
                 media_type=media_type,
-                kind=_kind(content["schema"]),
+                kind=_type_name(content["schema"]),
             )
 
 
-def shapes(description: Mapping[str, Any]) -> Iterator[Shape]:
+def list_components(description: Mapping[str, Any]) -> Iterator[Component]:
     for name, shape in description["components"]["schemas"].items():
         needed = shape.get("required", ())
         rows = tuple(
-            Row(
+            FieldRow(
                 name=field,
-                kind=_kind(found),
+                kind=_type_name(found),
                 text=found.get("description", ""),
                 is_needed=field in needed,
             )
             for field, found in shape.get("properties", {}).items()
         )
-        yield Shape(name=name, text=shape.get("description", ""), rows=rows)
+        yield Component(name=name, text=shape.get("description", ""), rows=rows)
 
 
-def _kind(schema: Mapping[str, Any]) -> str:
+def _type_name(schema: Mapping[str, Any]) -> str:
     """A type in words: the name of a shape, or one of JSON's."""
     match schema:
         case {"$ref": reference}:
@@ -196,11 +198,11 @@ def _kind(schema: Mapping[str, Any]) -> str:
         case {"enum": values}:
             words = [str(value) for value in values if value]
         case {"oneOf": inner} | {"allOf": inner} | {"anyOf": inner}:
-            words = [_kind(each) for each in inner]
+            words = [_type_name(each) for each in inner]
         case {"type": "array", "items": items}:
-            words = [f"[{_kind(items)}]"]
+            words = [f"[{_type_name(items)}]"]
         case {"additionalProperties": dict(inside)}:
-            words = [f"{{name: {_kind(inside)}}}"]
+            words = [f"{{name: {_type_name(inside)}}}"]
         case {"type": [*names]}:
             words = names
         case _:

@@ -26,11 +26,11 @@ from clusters.queries.texts import translate
 
 CONTENT_TYPE = "application/problem+json"
 RETRY_SECONDS = 2
-LONGEST_NAME = 100
-MOST_FIELDS = 50
+MAX_NAME_LENGTH = 100
+MAX_FIELDS = 50
 # As SQLite says it, and as PostgreSQL passes on what its system says.
 _DISK_FULL = ("disk is full", "disk I/O error", "No space left on device")
-_WHOLE = ("", api_settings.NON_FIELD_ERRORS_KEY)
+_NON_FIELD_KEYS = ("", api_settings.NON_FIELD_ERRORS_KEY)
 
 Errors = dict[str, list[dict[str, Any]]]
 
@@ -38,7 +38,7 @@ log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Problem:
+class ProblemDetails:
     """What went wrong: status and code for programs, sentences for people."""
 
     status: int
@@ -66,7 +66,7 @@ class Problem:
 def handle(error: Exception, context: dict[str, Any]) -> Response:
     """Answer an error. Only a fault of the panel itself reaches the log whole."""
     request_id = getattr(context.get("view"), "request_id", "")
-    problem = problem_of(error)
+    problem = to_problem(error)
     if problem.status == HTTPStatus.INTERNAL_SERVER_ERROR:
         log.error("Request %s failed", request_id, exc_info=error)
     elif problem.status > HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -79,11 +79,11 @@ def handle(error: Exception, context: dict[str, Any]) -> Response:
     )
 
 
-def problem_of(error: Exception) -> Problem:
-    for kind, answer in _ANSWERS:
+def to_problem(error: Exception) -> ProblemDetails:
+    for kind, answer in _CONVERTERS:
         if isinstance(error, kind):
             return answer(error)
-    return Problem(
+    return ProblemDetails(
         status=500,
         code="internal_error",
         detail=gettext("Internal error in the panel."),
@@ -91,15 +91,15 @@ def problem_of(error: Exception) -> Problem:
     )
 
 
-def _impossible(error: SpecError) -> Problem:
-    return _fields_wrong(error.code, by_field(error.problems))
+def _spec_error(error: SpecError) -> ProblemDetails:
+    return _field_errors_problem(error.code, group_by_field(error.problems))
 
 
-def by_field(problems: Iterable[FieldProblem]) -> Errors:
+def group_by_field(problems: Iterable[FieldProblem]) -> Errors:
     """What is wrong with a request, at its fields."""
     errors: Errors = {}
     for problem in problems:
-        errors.setdefault(problem.field[:LONGEST_NAME], []).append(
+        errors.setdefault(problem.field[:MAX_NAME_LENGTH], []).append(
             {
                 "code": problem.code,
                 "message": translate(problem.text),
@@ -109,66 +109,70 @@ def by_field(problems: Iterable[FieldProblem]) -> Errors:
     return errors
 
 
-def _invalid(error: exceptions.ValidationError) -> Problem:
+def _validation_error(error: exceptions.ValidationError) -> ProblemDetails:
     errors: Errors = {}
-    for name, found in _flat(error.get_full_details()):
-        if name in errors or len(errors) < MOST_FIELDS:
+    for name, found in _flatten(error.get_full_details()):
+        if name in errors or len(errors) < MAX_FIELDS:
             entry = {**found, "message": str(found["message"]), "can_accept": False}
             errors.setdefault(name, []).append(entry)
-    return _fields_wrong("invalid", errors)
+    return _field_errors_problem("invalid", errors)
 
 
-def _flat(found: Any, path: str = "") -> Iterator[tuple[str, Mapping[str, Any]]]:
+def _flatten(found: Any, path: str = "") -> Iterator[tuple[str, Mapping[str, Any]]]:
     """Each problem with its field; fields inside fields are joined by dots."""
     if isinstance(found, Sequence):
         for each in found:
-            yield from _flat(each, path)
+            yield from _flatten(each, path)
     elif found.keys() == {"message", "code"} and isinstance(found["code"], str):
-        yield path if path not in _WHOLE else "body", found
+        yield path if path not in _NON_FIELD_KEYS else "body", found
     else:
         for name, inner in found.items():
-            joined = f"{path}.{name}" if path and name not in _WHOLE else path or name
-            yield from _flat(inner, str(joined)[:LONGEST_NAME])
+            joined = (
+                f"{path}.{name}"
+                if path and name not in _NON_FIELD_KEYS
+                else path or name
+            )
+            yield from _flatten(inner, str(joined)[:MAX_NAME_LENGTH])
 
 
-def _fields_wrong(code: str, errors: Errors) -> Problem:
+def _field_errors_problem(code: str, errors: Errors) -> ProblemDetails:
     first, *others = [found for at_field in errors.values() for found in at_field]
     if others:
         template = gettext("The request has {count} problems, listed by field.")
         detail = template.format(count=1 + len(others))
     else:
         detail = first["message"]
-    return Problem(status=400, code=code, detail=detail, errors=errors)
+    return ProblemDetails(status=400, code=code, detail=detail, errors=errors)
 
 
-def _conflict(error: ConflictError) -> Problem:
-    return _anticipated(409, error, error.extra)
+def _conflict(error: ConflictError) -> ProblemDetails:
+    return _from_panel_error(409, error, error.extra)
 
 
-def _not_found(error: NotFoundError) -> Problem:
-    return _anticipated(404, error)
+def _not_found(error: NotFoundError) -> ProblemDetails:
+    return _from_panel_error(404, error)
 
 
-def _key_reused(error: IdempotencyError) -> Problem:
-    return _anticipated(422, error)
+def _key_reused(error: IdempotencyError) -> ProblemDetails:
+    return _from_panel_error(422, error)
 
 
-def _refused(error: PanelError) -> Problem:
+def _panel_error(error: PanelError) -> ProblemDetails:
     match error.code:
         case "token_not_ready":
             again = {"Retry-After": str(RETRY_SECONDS)}
-            return replace(_anticipated(503, error), headers=again)
+            return replace(_from_panel_error(503, error), headers=again)
         case "login_needed":
             challenge = {"WWW-Authenticate": "Bearer"}
-            return replace(_anticipated(401, error), headers=challenge)
+            return replace(_from_panel_error(401, error), headers=challenge)
         case _:
-            return _anticipated(403, error)
+            return _from_panel_error(403, error)
 
 
-def _anticipated(
+def _from_panel_error(
     status: int, error: PanelError, extra: Mapping[str, Any] | None = None
-) -> Problem:
-    return Problem(
+) -> ProblemDetails:
+    return ProblemDetails(
         status=status,
         code=error.code,
         detail=translate(error.text),
@@ -177,14 +181,14 @@ def _anticipated(
     )
 
 
-def _protocol(error: exceptions.APIException) -> Problem:
+def _api_exception(error: exceptions.APIException) -> ProblemDetails:
     """What the framework refused: method, media type, login, rate and the like."""
     headers = {}
     if auth_header := getattr(error, "auth_header", None):
         headers["WWW-Authenticate"] = auth_header
     if wait := getattr(error, "wait", None):
         headers["Retry-After"] = str(max(1, round(wait)))
-    return Problem(
+    return ProblemDetails(
         status=error.status_code,
         code=str(error.get_codes()),
         detail=str(error.detail),
@@ -192,41 +196,41 @@ def _protocol(error: exceptions.APIException) -> Problem:
     )
 
 
-def _nothing_here(_: Exception) -> Problem:
-    return _protocol(exceptions.NotFound())
+def _http_404(_: Exception) -> ProblemDetails:
+    return _api_exception(exceptions.NotFound())
 
 
-def _denied(_: Exception) -> Problem:
-    return _protocol(exceptions.PermissionDenied())
+def _denied(_: Exception) -> ProblemDetails:
+    return _api_exception(exceptions.PermissionDenied())
 
 
-def _too_large(_: Exception) -> Problem:
-    return Problem(
+def _too_large(_: Exception) -> ProblemDetails:
+    return ProblemDetails(
         status=413,
         code="body_too_large",
         detail=gettext("The request body is larger than 1 MiB."),
     )
 
 
-def _cut_off(_: Exception) -> Problem:
+def _incomplete_body(_: Exception) -> ProblemDetails:
     """Nobody hears it, and it is no fault of the panel."""
-    return Problem(
+    return ProblemDetails(
         status=400,
         code="body_incomplete",
         detail=gettext("The connection ended before the whole body had arrived."),
     )
 
 
-def _database_away(error: Exception) -> Problem:
+def _database_unavailable(error: Exception) -> ProblemDetails:
     if any(words in str(error) for words in _DISK_FULL):
-        return Problem(
+        return ProblemDetails(
             status=503,
             code="database_disk",
             detail=gettext("The disk of the panel's database is full or broken."),
             advice=gettext("Free some disk space, then try again."),
             headers={"Retry-After": str(RETRY_SECONDS)},
         )
-    return Problem(
+    return ProblemDetails(
         status=503,
         code="database_unavailable",
         detail=gettext("The panel's database does not respond."),
@@ -236,18 +240,18 @@ def _database_away(error: Exception) -> Problem:
 
 
 # The first kind that fits answers.
-_ANSWERS: tuple[tuple[type[Exception], Callable[[Any], Problem]], ...] = (
-    (SpecError, _impossible),
+_CONVERTERS: tuple[tuple[type[Exception], Callable[[Any], ProblemDetails]], ...] = (
+    (SpecError, _spec_error),
     (ConflictError, _conflict),
     (NotFoundError, _not_found),
     (IdempotencyError, _key_reused),
-    (PanelError, _refused),
-    (exceptions.ValidationError, _invalid),
-    (exceptions.APIException, _protocol),
-    (Http404, _nothing_here),
+    (PanelError, _panel_error),
+    (exceptions.ValidationError, _validation_error),
+    (exceptions.APIException, _api_exception),
+    (Http404, _http_404),
     (PermissionDenied, _denied),
     (RequestDataTooBig, _too_large),
-    (UnreadablePostError, _cut_off),
-    (OperationalError, _database_away),
-    (InterfaceError, _database_away),
+    (UnreadablePostError, _incomplete_body),
+    (OperationalError, _database_unavailable),
+    (InterfaceError, _database_unavailable),
 )

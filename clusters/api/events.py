@@ -13,16 +13,16 @@ from rest_framework.renderers import BaseRenderer, JSONRenderer
 from rest_framework.request import Request
 
 from clusters import queries
-from clusters.api.authentication import Access
-from clusters.api.base import ApiView, asked, page
-from clusters.api.requests.base import LARGEST_NUMBER
+from clusters.api.authentication import StreamAccess
+from clusters.api.base import ApiView, page_response, parse_query
+from clusters.api.requests.base import MAX_INTEGER
 from clusters.api.requests.operations import EventsQuery
-from clusters.api.responses.base import listed
+from clusters.api.responses.base import serialize_many
 from clusters.api.responses.operations import LineAnswer
-from clusters.api.schema import page_of
-from clusters.api.stream import LISTENER, lines
+from clusters.api.schema import page_serializer
+from clusters.api.stream import LISTENER, stream_events
 
-MOST_STREAMS = 1000
+MAX_STREAMS = 1000
 EVENT_STREAM = "text/event-stream"
 
 
@@ -61,26 +61,28 @@ class Events(ApiView):
             ),
         ],
         responses={
-            (200, "application/json"): page_of(LineAnswer),
+            (200, "application/json"): page_serializer(LineAnswer),
             (200, EVENT_STREAM): OpenApiResponse(OpenApiTypes.STR, "The stream."),
         },
     )
     def get(self, request: Request, operation_id: uuid.UUID) -> HttpResponseBase:
-        query = asked(request, EventsQuery)
+        query = parse_query(request, EventsQuery)
         queries.operation_progress(operation_id)  # is there such an operation?
         if request.accepted_renderer.media_type == EVENT_STREAM:
             return self._stream(request, operation_id, query["after"])
         limit = query["limit"]
         found = queries.events_after(operation_id, query["after"], limit + 1)
         last = found[limit - 1].number if len(found) > limit else None
-        return page(request, listed(LineAnswer, found[:limit]), after=last)
+        return page_response(
+            request, serialize_many(LineAnswer, found[:limit]), after=last
+        )
 
     def _stream(
         self, request: Request, operation_id: uuid.UUID, after: int
     ) -> HttpResponseBase:
-        if LISTENER.count >= MOST_STREAMS:
+        if LISTENER.count >= MAX_STREAMS:
             raise exceptions.Throttled(wait=10)
-        after = _last_seen(request, after)
+        after = _last_event_id(request, after)
         # What a proxy might do to a stream: keep it, compress it, hold it back.
         headers = {
             "Cache-Control": "no-store, no-transform",
@@ -88,18 +90,18 @@ class Events(ApiView):
         }
         if request.method == "HEAD":
             return HttpResponse(content_type=EVENT_STREAM, headers=headers)
-        content = lines(operation_id, after, Access(request))
+        content = stream_events(operation_id, after, StreamAccess(request))
         return StreamingHttpResponse(
             content, content_type=EVENT_STREAM, headers=headers
         )
 
 
-def _last_seen(request: Request, after: int) -> int:
+def _last_event_id(request: Request, after: int) -> int:
     """The number of the last line that the client has."""
     given = request.headers.get("Last-Event-ID")
     if not given:
         return after
-    if given.isascii() and given.isdecimal() and int(given[:11]) <= LARGEST_NUMBER:
+    if given.isascii() and given.isdecimal() and int(given[:11]) <= MAX_INTEGER:
         return int(given)
     message = _("Use the number of a log line.")
     raise exceptions.ValidationError({"Last-Event-ID": [message]})

@@ -15,9 +15,9 @@ from clusters.core.quantities import duration_error, parse_duration
 from clusters.core.request_fields import FieldKind, RequestField
 from clusters.queries.texts import translate
 
-LONGEST_NAME = 60
-MOST_UNKNOWN = 20
-LONGEST_LABEL = 2000
+MAX_NAME_LENGTH = 60
+MAX_UNKNOWN_FIELDS = 20
+MAX_LABEL_LENGTH = 2000
 
 
 class StrictSerializer(serializers.Serializer[Any]):
@@ -32,14 +32,14 @@ class StrictSerializer(serializers.Serializer[Any]):
             errors = dict(error.detail)  # type: ignore[arg-type]  # a dict here
         if isinstance(data, Mapping):
             unknown = [name for name in data if name not in self.fields]
-            for name in unknown[:MOST_UNKNOWN]:
-                errors[name[:LONGEST_NAME]] = [self._unknown(name)]
+            for name in unknown[:MAX_UNKNOWN_FIELDS]:
+                errors[name[:MAX_NAME_LENGTH]] = [self._unknown(name)]
         if errors:
             raise serializers.ValidationError(errors)
         return value
 
     def _unknown(self, name: str) -> ErrorDetail:
-        near = difflib.get_close_matches(name[:LONGEST_NAME], self.fields, n=1)
+        near = difflib.get_close_matches(name[:MAX_NAME_LENGTH], self.fields, n=1)
         if near:
             text = gettext("Unknown field. Did you mean “{name}”?")
             return ErrorDetail(text.format(name=near[0]), code="unknown_field")
@@ -48,7 +48,7 @@ class StrictSerializer(serializers.Serializer[Any]):
         return ErrorDetail(text.format(names=names), code="unknown_field")
 
 
-class Text(serializers.CharField):
+class StrictCharField(serializers.CharField):
     """A JSON string, taken as it is."""
 
     default_error_messages: ClassVar = {"invalid": _("Use a string.")}
@@ -63,7 +63,7 @@ class Text(serializers.CharField):
         return super().to_internal_value(data)
 
 
-class Whole(serializers.IntegerField):
+class StrictIntegerField(serializers.IntegerField):
     """A JSON integer: not a string, not a fraction, not true."""
 
     default_error_messages: ClassVar = {
@@ -76,7 +76,7 @@ class Whole(serializers.IntegerField):
         return data
 
 
-class Flag(serializers.BooleanField):
+class StrictBooleanField(serializers.BooleanField):
     """JSON's true or false."""
 
     default_error_messages: ClassVar = {
@@ -89,22 +89,24 @@ class Flag(serializers.BooleanField):
         return data
 
 
-class Texts(serializers.ListField):
+class StringListField(serializers.ListField):
     """A short list of strings."""
 
     def __init__(self, **options: Any) -> None:
-        super().__init__(child=Text(max_length=100), max_length=50, **options)
+        super().__init__(
+            child=StrictCharField(max_length=100), max_length=50, **options
+        )
 
 
-class Wholes(serializers.ListField):
+class IntegerListField(serializers.ListField):
     """A short list of integers."""
 
     def __init__(self, **options: Any) -> None:
-        super().__init__(child=Whole(), max_length=50, **options)
+        super().__init__(child=StrictIntegerField(), max_length=50, **options)
 
 
 @extend_schema_field({"type": ["string", "integer", "boolean"]})
-class OptionValue(serializers.Field[Any, Any, Any, Any]):
+class OptionValueField(serializers.Field[Any, Any, Any, Any]):
     """The value of an etcd option."""
 
     default_error_messages: ClassVar = {
@@ -113,7 +115,7 @@ class OptionValue(serializers.Field[Any, Any, Any, Any]):
 
     def to_internal_value(self, data: Any) -> str | int | bool:
         if isinstance(data, str):
-            return str(Text().run_validation(data))
+            return str(StrictCharField().run_validation(data))
         if not isinstance(data, int):
             self.fail("invalid")
         return data
@@ -122,7 +124,7 @@ class OptionValue(serializers.Field[Any, Any, Any, Any]):
         return value
 
 
-class Options(serializers.DictField):
+class OptionsField(serializers.DictField):
     """etcd options, with names and values in any spelling of `core.option_input`."""
 
     default_error_messages: ClassVar = {
@@ -140,7 +142,7 @@ class Options(serializers.DictField):
 
 
 @extend_schema_field({"type": ["integer", "string"]})
-class Duration(Whole):
+class UnitDurationField(StrictIntegerField):
     """A JSON integer that counts `unit`, or a string such as "2h"."""
 
     def __init__(self, *, unit: int, **options: Any) -> None:
@@ -156,11 +158,11 @@ class Duration(Whole):
 
 
 _FIELDS: Mapping[FieldKind, type[serializers.Field[Any, Any, Any, Any]]] = {
-    FieldKind.TEXT: Text,
-    FieldKind.NUMBER: Whole,
-    FieldKind.FLAG: Flag,
-    FieldKind.TEXTS: Texts,
-    FieldKind.NUMBERS: Wholes,
+    FieldKind.TEXT: StrictCharField,
+    FieldKind.NUMBER: StrictIntegerField,
+    FieldKind.FLAG: StrictBooleanField,
+    FieldKind.TEXTS: StringListField,
+    FieldKind.NUMBERS: IntegerListField,
     FieldKind.ALIASES: serializers.DictField,
     FieldKind.LABELS: serializers.DictField,
 }
@@ -183,7 +185,7 @@ def _body_field(
         may_be_empty = not row.default and not options.get("required")
         given |= {"max_length": row.max_length, "allow_blank": may_be_empty}
     if row.kind == FieldKind.ALIASES:
-        given["child"] = Texts()
+        given["child"] = StringListField()
     if row.kind == FieldKind.LABELS:
-        given["child"] = Text(max_length=LONGEST_LABEL, allow_blank=True)
+        given["child"] = StrictCharField(max_length=MAX_LABEL_LENGTH, allow_blank=True)
     return _FIELDS[row.kind](**given)

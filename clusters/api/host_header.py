@@ -2,17 +2,17 @@
 
 from rest_framework.request import Request
 
-from clusters.core.addresses import read_url, url_problem
+from clusters.core.addresses import parse_url, url_problem
 from clusters.core.text import Text
 
 
-def reached_as(request: Request) -> str:
+def get_request_host(request: Request) -> str:
     """The host name, in lower case; empty for one that etcd would not dial."""
-    address = read_url(_origin(request))
+    address = parse_url(_origin(request))
     return address.host if address else ""
 
 
-def host_problem(request: Request) -> Text | None:
+def validate_request_host(request: Request) -> Text | None:
     """Why the host can not be a part of a discovery URL."""
     return url_problem(_origin(request))
 

@@ -15,9 +15,9 @@ from clusters.api.errors import CONTENT_TYPE
 from clusters.api.responses.base import ProblemAnswer
 from clusters.core.old_names import OLD_ROUTES
 
-_ALWAYS = (400, 401, 406, 500, 503)
-_WITH_PATH = (404,)
-_CHANGES = (403, 409, 413, 415, 429)
+_COMMON_ERRORS = (400, 401, 406, 500, 503)
+_PATH_ERRORS = (404,)
+_WRITE_ERRORS = (403, 409, 413, 415, 429)
 
 
 class PanelSchema(AutoSchema):
@@ -44,9 +44,9 @@ class PanelSchema(AutoSchema):
     def _problems(self, operation: dict[str, Any]) -> tuple[int, ...]:
         places = {each["in"] for each in operation.get("parameters", ())}
         return (
-            *_ALWAYS,
-            *(_WITH_PATH if "path" in places else ()),
-            *(() if self.method == "GET" else _CHANGES),
+            *_COMMON_ERRORS,
+            *(_PATH_ERRORS if "path" in places else ()),
+            *(() if self.method == "GET" else _WRITE_ERRORS),
             *((422,) if "header" in places and self.method != "GET" else ()),
         )
 
@@ -81,7 +81,7 @@ class BearerScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-c
         return build_bearer_security_scheme_object("Authorization", "Bearer")
 
 
-def page_of(answer: type[serializers.Serializer[Any]]) -> Any:
+def page_serializer(answer: type[serializers.Serializer[Any]]) -> Any:
     """The serializer of one page of a list."""
     name = answer.__name__.removesuffix("Answer") + "Page"
     fields = {
@@ -95,7 +95,7 @@ def page_of(answer: type[serializers.Serializer[Any]]) -> Any:
 
 
 @cache
-def openapi() -> dict[str, Any]:
+def get_openapi_schema() -> dict[str, Any]:
     """The whole description; it does not change while the process lives."""
     with translation.override("en"):
         generator = SchemaGenerator()  # type: ignore[no-untyped-call]

@@ -18,35 +18,35 @@ from django.db import DatabaseError, close_old_connections, connections
 from django.utils import translation
 
 from clusters import queries
-from clusters.api.authentication import Access
-from clusters.api.stream_cache import Looks, event
+from clusters.api.authentication import StreamAccess
+from clusters.api.stream_cache import PollCache, format_event
 from clusters.core.errors import NotFoundError
 from clusters.wakeup import Listener
 
 RECONNECT_MS = 1000
 # A stream of a user who was disabled ends within ACCESS + LOOK seconds.
 ACCESS_SECONDS = 2.0
-LOOK_SECONDS = 2.0
-LOOK_WITHOUT_BELL_SECONDS = 1.0
+POLL_SECONDS = 2.0
+POLL_WITHOUT_BROKER_SECONDS = 1.0
 PING_SECONDS = 15.0
-BREATH_SECONDS = 0.01  # a burst of lines is one look, not as many as lines
+BATCH_SECONDS = 0.01  # a burst of lines is one look, not as many as lines
 
 LISTENER = Listener()
-LOOKS = Looks()
+POLL_CACHE = PollCache()
 # Looks are short, so two threads, and two connections, serve many streams.
 THREADS = ThreadPoolExecutor(max_workers=2, thread_name_prefix="stream")
 
 log = logging.getLogger(__name__)
 
 
-async def lines(
-    operation_id: uuid.UUID, after: int, access: Access
+async def stream_events(
+    operation_id: uuid.UUID, after: int, access: StreamAccess
 ) -> AsyncIterator[bytes]:
     """Everything after a line, until the operation is over or access is lost."""
     yield b"retry: %d\n\n" % RECONNECT_MS
     # Whatever the request itself read, its connection must not wait here with it.
     await sync_to_async(close_old_connections)()
-    reader = Reader(operation_id, after, access)
+    reader = StreamReader(operation_id, after, access)
     look = sync_to_async(reader.poll, thread_sensitive=False, executor=THREADS)
     with LISTENER.subscribe(str(operation_id)) as watch:
         told = asked = time.monotonic()
@@ -54,7 +54,7 @@ async def lines(
             if news := await look(asked):
                 yield news
                 told = time.monotonic()
-                await asyncio.sleep(BREATH_SECONDS)
+                await asyncio.sleep(BATCH_SECONDS)
             elif time.monotonic() - told > PING_SECONDS:
                 yield b": ping\n\n"
                 told = time.monotonic()
@@ -63,15 +63,17 @@ async def lines(
             asked = time.monotonic()
             if reader.has_all:
                 bell = LISTENER.is_connected
-                pause = LOOK_SECONDS if bell else LOOK_WITHOUT_BELL_SECONDS
+                pause = POLL_SECONDS if bell else POLL_WITHOUT_BROKER_SECONDS
                 rung = await watch.wait(pause)
                 asked = watch.notified_at if rung else time.monotonic()
 
 
-class Reader:
+class StreamReader:
     """Where one stream is in the log, and what it has told of the steps."""
 
-    def __init__(self, operation_id: uuid.UUID, after: int, access: Access) -> None:
+    def __init__(
+        self, operation_id: uuid.UUID, after: int, access: StreamAccess
+    ) -> None:
         self._operation_id = operation_id
         self._after = after
         self._access = access
@@ -107,7 +109,7 @@ class Reader:
             return b""
         key = (self._operation_id, self._language, self._after)
         told = self._mark if self.has_all else None
-        look = LOOKS.get_since(key, asked) or LOOKS.poll(key, told)
+        look = POLL_CACHE.get_since(key, asked) or POLL_CACHE.poll(key, told)
         if look is None:
             return b""
         self._mark, self._after = look.mark, look.last
@@ -117,7 +119,7 @@ class Reader:
         if look.has_all and self._is_new(look.progress):
             news += look.steps
         if self.is_done:
-            news += event("end", {"state": look.progress.state})
+            news += format_event("end", {"state": look.progress.state})
         return news
 
     def _is_new(self, progress: queries.OperationProgress) -> bool:

@@ -21,8 +21,8 @@ from clusters.api.views import (
     transfers,
     uploading,
 )
-from clusters.api.views.drop_in import AlsoDropIn, DropIn
-from clusters.api.views.not_found import Nothing
+from clusters.api.views.drop_in import NewDiscoveryUrl, NewDiscoveryUrlAlias
+from clusters.api.views.not_found import NotFoundView
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.old_names import OLD_ROUTES
 
@@ -39,7 +39,7 @@ _ROUTES = [
     ),
     path(
         "clusters/<str:name>/credentials/",
-        logins.ClusterLogin.as_view(),
+        logins.ClusterCredentials.as_view(),
         name="cluster_login",
     ),
     path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
@@ -70,12 +70,12 @@ _ROUTES = [
     ),
     path(
         "snapshots/<uuid:snapshot_id>/file/",
-        snapshots.File.as_view(),
+        snapshots.Download.as_view(),
         name="snapshot_file",
     ),
     path(
         "snapshots/<uuid:snapshot_id>/verify/",
-        snapshots.Prove.as_view(),
+        snapshots.Verify.as_view(),
         name="prove_snapshot",
     ),
     path(
@@ -88,11 +88,11 @@ _ROUTES = [
         places.Fetch.as_view(),
         name="fetch_snapshot",
     ),
-    path("destinations/", places.Places.as_view(), name="places"),
-    path("destinations/<str:name>/", places.Place.as_view(), name="place"),
+    path("destinations/", places.Destinations.as_view(), name="places"),
+    path("destinations/<str:name>/", places.DestinationDetail.as_view(), name="place"),
     path(
         "destinations/<str:name>/check/",
-        places.LookAtPlace.as_view(),
+        places.SyncDestination.as_view(),
         name="look_at_place",
     ),
     path("operations/", operations.Operations.as_view(), name="operations"),
@@ -112,7 +112,7 @@ _ROUTES = [
         for act, name, view in (
             ("pause", "pause", operations.Pause),
             ("resume", "resume", operations.Resume),
-            ("roll-back-member", "take_back", operations.TakeBack),
+            ("roll-back-member", "take_back", operations.RollBackMember),
         )
     ),
     path(
@@ -133,16 +133,18 @@ _ROUTES = [
         name="accept_engine",
     ),
     path("discovery/modes/", discovery.Modes.as_view(), name="modes"),
-    path("discovery/new", DropIn.as_view(), name="new"),
-    path("discovery/new/", AlsoDropIn.as_view()),
+    path("discovery/new", NewDiscoveryUrl.as_view(), name="new"),
+    path("discovery/new/", NewDiscoveryUrlAlias.as_view()),
     path("discovery/stores/", stores.Stores.as_view(), name="stores"),
     path("discovery/stores/<str:name>/", stores.Store.as_view(), name="store"),
-    path("discovery/stores/<str:name>/check/", stores.Look.as_view(), name="look"),
+    path(
+        "discovery/stores/<str:name>/check/", stores.CheckStore.as_view(), name="look"
+    ),
     path("discovery/tokens/", discovery.Tokens.as_view(), name="tokens"),
     path("discovery/tokens/<uuid:token_id>/", discovery.Token.as_view(), name="token"),
     path(
         "discovery/tokens/<uuid:token_id>/revoke/",
-        discovery.Burn.as_view(),
+        discovery.Revoke.as_view(),
         name="burn",
     ),
     path("schema/", Schema.as_view(), name="schema"),
@@ -160,4 +162,4 @@ def _old_routes() -> Iterator[URLPattern]:
         yield path(old.format(**converters), route.callback, name=f"old_{route.name}")
 
 
-urlpatterns = [*_ROUTES, *_old_routes(), re_path(r"^.*$", Nothing.as_view())]
+urlpatterns = [*_ROUTES, *_old_routes(), re_path(r"^.*$", NotFoundView.as_view())]

@@ -8,10 +8,10 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text
 
 # After so many repairs in ten minutes the panel pauses: they did not help.
-MOST_REPAIRS = 3
+MAX_REPAIRS = 3
 
 
-class Offer(StrEnum):
+class ActionKind(StrEnum):
     """How an act is offered: what the panel does is a button, the rest is typed."""
 
     NOTHING = "nothing"
@@ -33,13 +33,13 @@ class Offer(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Act:
+class RecommendedAction:
     """What to do in a short phrase; `does` says what comes of it, `commands` do it.
 
     `member` is the one that it is about, `quota` the proposed quota in bytes.
     """
 
-    offer: Offer
+    offer: ActionKind
     words: Text
     does: Text = NOTHING
     commands: tuple[str, ...] = ()
@@ -48,7 +48,7 @@ class Act:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class VoterSeen:
+class ObservedVoter:
     """A voter as it was last seen. `cause` is the code of why it is down."""
 
     spec: MemberSpec
@@ -63,7 +63,7 @@ class VoterSeen:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Situation:
+class ClusterSituation:
     """A cluster with its verdict, and what the panel does about it.
 
     `code` and `commands` are those of the concern that leads the verdict. `running` is
@@ -78,7 +78,7 @@ class Situation:
     state: str
     code: str = ""
     commands: tuple[str, ...] = ()
-    voters: tuple[VoterSeen, ...] = ()
+    voters: tuple[ObservedVoter, ...] = ()
     is_paused: bool = False
     has_formed: bool = True
     can_accept: bool = False
@@ -91,8 +91,8 @@ class Situation:
     divergent_member: str = ""
     corrupt_member: str = ""
     proposed_quota: int | None = None
-    down: tuple[VoterSeen, ...] = field(init=False)
-    serving: tuple[VoterSeen, ...] = field(init=False)
+    down: tuple[ObservedVoter, ...] = field(init=False)
+    serving: tuple[ObservedVoter, ...] = field(init=False)
 
     def __post_init__(self) -> None:
         down = tuple(voter for voter in self.voters if not voter.serves)
@@ -100,7 +100,7 @@ class Situation:
         object.__setattr__(self, "down", down)
         object.__setattr__(self, "serving", serving)
 
-    def etcdctl(self, voter: VoterSeen, what: str) -> str:
+    def etcdctl(self, voter: ObservedVoter, what: str) -> str:
         """The line that asks one member for something."""
         user = " --user=root" if self.wants_login else ""
         return f"etcdctl --endpoints={self.spec.endpoint(voter.spec)}{user} {what}"

@@ -11,9 +11,9 @@ from ipaddress import IPv4Address, IPv4Network, ip_address
 
 from clusters.core.text import Text, quote, say
 
-LONGEST = 2000
-_LONGEST_HOST = 253
-_LAST_PORT = 65535
+MAX_URL_LENGTH = 2000
+_MAX_HOST_LENGTH = 253
+_MAX_PORT = 65535
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 
 _PARTS = re.compile(
@@ -26,7 +26,7 @@ _PORT = re.compile(r"[1-9][0-9]{0,4}")
 _PATH = re.compile(r"(/[A-Za-z0-9._~-]+)*/?")
 _PUNYCODE = "xn--"
 
-_NOT_DIALLED = (
+_BLOCKED_NETWORKS = (
     (IPv4Network("0.0.0.0/8"), say("it is the unspecified address")),
     (
         IPv4Network("169.254.0.0/16"),
@@ -54,15 +54,15 @@ class Address:
         return f"{self.scheme}://{self.host}:{self.port}"
 
 
-def read_url(text: str) -> Address | None:
+def parse_url(text: str) -> Address | None:
     """The parts of an http or https URL; None for whatever else this is."""
-    found = _read(text)
+    found = _parse(text)
     return found if isinstance(found, Address) else None
 
 
 def url_problem(text: str) -> Text | None:
     """Why the panel may not connect to this URL; None when it may."""
-    found = _read(text)
+    found = _parse(text)
     return None if isinstance(found, Address) else found
 
 
@@ -74,26 +74,26 @@ def address_problem(address: str) -> Text | None:
         if mapped is not None:
             return address_problem(str(mapped))
         if number.is_link_local or number.is_multicast or number.is_unspecified:
-            return _not_dialled(
+            return _blocked_message(
                 address, say("it is link-local, multicast or unspecified")
             )
         return None
-    reasons = (reason for net, reason in _NOT_DIALLED if number in net)
+    reasons = (reason for net, reason in _BLOCKED_NETWORKS if number in net)
     reason = next(reasons, None)
-    return None if reason is None else _not_dialled(address, reason)
+    return None if reason is None else _blocked_message(address, reason)
 
 
 def is_loopback(host: str) -> bool:
     """Whether only this machine itself can reach the host."""
     if host.lower() == "localhost":
         return True
-    number = _canonical_number(host)
+    number = _canonical_ipv4(host)
     return number is not None and number.is_loopback
 
 
 def origin_of(url: str) -> str:
     """Scheme, host and port of a URL; empty for what is none."""
-    address = read_url(url)
+    address = parse_url(url)
     return "" if address is None else address.origin
 
 
@@ -101,15 +101,15 @@ def same_origin(one: str, other: str) -> bool:
     return bool(origin_of(one)) and origin_of(one) == origin_of(other)
 
 
-def _read(text: str) -> Address | Text:
-    problem = _letters_problem(text)
+def _parse(text: str) -> Address | Text:
+    problem = _character_problem(text)
     if problem is not None:
         return problem
     parts = _PARTS.fullmatch(text)
     if parts is None:
         return say("The address must have the form http://HOST:PORT.")
     port, path = parts["port"], parts["path"] or ""
-    problem = _host_problem(parts["host"]) or _rest_problem(port, path)
+    problem = _host_problem(parts["host"]) or _port_or_path_problem(port, path)
     if problem is not None:
         return problem
     return Address(
@@ -120,22 +120,24 @@ def _read(text: str) -> Address | Text:
     )
 
 
-def _letters_problem(text: str) -> Text | None:
-    if len(text) > LONGEST:
-        return say("The address has more than {limit} characters.", limit=LONGEST)
+def _character_problem(text: str) -> Text | None:
+    if len(text) > MAX_URL_LENGTH:
+        return say(
+            "The address has more than {limit} characters.", limit=MAX_URL_LENGTH
+        )
     if not text.isascii() or not text.isprintable() or " " in text:
         return say(
             "The address may contain only printable ASCII characters, without spaces."
         )
     if not text.startswith(("http://", "https://")):
         return say("The address must begin with http:// or https://.")
-    for sign, reason in _REFUSED_SIGNS.items():
+    for sign, reason in _FORBIDDEN_CHARACTERS.items():
         if sign in text:
             return reason
     return None
 
 
-_REFUSED_SIGNS = {
+_FORBIDDEN_CHARACTERS = {
     "@": say("The address must not contain a user name or a password (“@”)."),
     "?": say("The address must not have a query (“?”)."),
     "#": say("The address must not have a fragment (“#”)."),
@@ -145,7 +147,7 @@ _REFUSED_SIGNS = {
 
 
 def _host_problem(host: str) -> Text | None:
-    number = _canonical_number(host)
+    number = _canonical_ipv4(host)
     if number is not None:
         return address_problem(host)
     labels = host.lower().split(".")
@@ -154,15 +156,15 @@ def _host_problem(host: str) -> Text | None:
             "“{host}” is not an IPv4 address. Use four numbers, such as 127.0.0.1.",
             host=quote(host, 80),
         )
-    fits = len(host) <= _LONGEST_HOST and all(map(_LABEL.fullmatch, labels))
+    fits = len(host) <= _MAX_HOST_LENGTH and all(map(_LABEL.fullmatch, labels))
     if not fits or any(label.startswith(_PUNYCODE) for label in labels):
         return say("“{host}” is not a valid host name.", host=quote(host, 80))
     return None
 
 
-def _rest_problem(port: str | None, path: str) -> Text | None:
-    if port is not None and not (_PORT.fullmatch(port) and int(port) <= _LAST_PORT):
-        return say("The port must be a number from 1 to {last}.", last=_LAST_PORT)
+def _port_or_path_problem(port: str | None, path: str) -> Text | None:
+    if port is not None and not (_PORT.fullmatch(port) and int(port) <= _MAX_PORT):
+        return say("The port must be a number from 1 to {last}.", last=_MAX_PORT)
     steps = path.split("/")
     if not _PATH.fullmatch(path) or "." in steps or ".." in steps:
         return say(
@@ -172,7 +174,7 @@ def _rest_problem(port: str | None, path: str) -> Text | None:
     return None
 
 
-def _canonical_number(host: str) -> IPv4Address | None:
+def _canonical_ipv4(host: str) -> IPv4Address | None:
     try:
         number = IPv4Address(host)
     except ValueError:
@@ -180,5 +182,5 @@ def _canonical_number(host: str) -> IPv4Address | None:
     return number if str(number) == host else None
 
 
-def _not_dialled(address: str, reason: Text) -> Text:
+def _blocked_message(address: str, reason: Text) -> Text:
     return say("{address} is not allowed: {reason}.", address=address, reason=reason)

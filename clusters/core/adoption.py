@@ -11,14 +11,19 @@ from dataclasses import dataclass, field, replace
 from clusters.core.identity import as_hex
 from clusters.core.images import full_reference, image_version
 from clusters.core.instance_config import InstanceConfig
-from clusters.core.observed import InstanceSeen, ListedMember, MemberReport, RunState
-from clusters.core.plan.definition import sized
+from clusters.core.observed import (
+    ListedMember,
+    MemberReport,
+    ObservedInstance,
+    RunState,
+)
+from clusters.core.plan.definition import with_computed_size
 from clusters.core.plan.replacing import next_volume
 from clusters.core.releases import Version
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 
 # How long volumes that no member uses are kept after an adoption.
-DAYS_KEPT = 7
+UNUSED_VOLUME_DAYS = 7
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -26,7 +31,7 @@ class FoundMember:
     """A member's container or process. `report` is None unless it answered."""
 
     host: str
-    instance: InstanceSeen
+    instance: ObservedInstance
     config: InstanceConfig
     is_recorded: bool
     report: MemberReport | None = None
@@ -43,7 +48,7 @@ class FoundVolume:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Found:
+class FoundResources:
     """What the hosts have of one cluster; `repositories` are their image sources."""
 
     members: Mapping[str, FoundMember]
@@ -78,21 +83,23 @@ def member_of_volume(cluster: str, volume: str) -> str:
     return match[1] if match else ""
 
 
-def has_left(spec: ClusterSpec, member: MemberSpec, found: Found) -> bool:
+def has_left(spec: ClusterSpec, member: MemberSpec, found: FoundResources) -> bool:
     """Whether a member has no instance and is missing from etcd's member list."""
     if member.role == Role.PROXY or member.name in found.members:
         return False
     return bool(found.listed) and _listed(spec, member, found) is None
 
 
-def running_spec(spec: ClusterSpec, found: Found) -> ClusterSpec:
+def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
     """The definition that describes what was found."""
     configured = _with_settings(spec, found)
-    result = sized(replace(configured, members=tuple(_members(configured, found))))
+    result = with_computed_size(
+        replace(configured, members=tuple(_members(configured, found)))
+    )
     return replace(result, old_data=_unused_volumes(spec, result, found))
 
 
-def _with_settings(spec: ClusterSpec, found: Found) -> ClusterSpec:
+def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
     """With mixed versions the newest counts: etcd cannot open newer data."""
     changed = [member for member in found.members.values() if not member.is_recorded]
     if not changed:
@@ -125,7 +132,7 @@ def _version(member: FoundMember) -> Version | None:
     return Version.parse(reported or member.config.version) or tagged
 
 
-def _members(spec: ClusterSpec, found: Found) -> Iterator[MemberSpec]:
+def _members(spec: ClusterSpec, found: FoundResources) -> Iterator[MemberSpec]:
     defined = {member.name: member for member in spec.members}
     for name in dict.fromkeys([*defined, *sorted(found.members)]):
         if name in found.members:
@@ -162,7 +169,7 @@ def _from_instance(
 
 
 def _without_instance(
-    spec: ClusterSpec, member: MemberSpec, found: Found
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
 ) -> MemberSpec:
     """With several newer volumes none is guessed: the member gets the name of one that
     does not exist, and so counts as lost."""
@@ -177,7 +184,9 @@ def _without_instance(
     return replace(member, volume=volume)
 
 
-def _with_identity(spec: ClusterSpec, member: MemberSpec, found: Found) -> MemberSpec:
+def _with_identity(
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+) -> MemberSpec:
     listed = _listed(spec, member, found)
     if listed is None:
         return member
@@ -188,14 +197,16 @@ def _with_identity(spec: ClusterSpec, member: MemberSpec, found: Found) -> Membe
     return replace(member, role=Role.LEARNER, counts=False, initial_cluster=peers)
 
 
-def _listed(spec: ClusterSpec, member: MemberSpec, found: Found) -> ListedMember | None:
+def _listed(
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+) -> ListedMember | None:
     url = spec.peer_url(member)
     same = (m for m in found.listed if url in m.peer_urls or m.name == member.name)
     return next(same, None)
 
 
 def _unused_volumes(
-    before: ClusterSpec, after: ClusterSpec, found: Found
+    before: ClusterSpec, after: ClusterSpec, found: FoundResources
 ) -> tuple[OldData, ...]:
     """Their retention starts again, because they may have been used since the backup.
     Volumes that may hold a member's current data never expire."""
@@ -207,7 +218,7 @@ def _unused_volumes(
         **{(v.host, v.name): v.member for v in found.volumes if not v.is_recorded},
     }
     return tuple(
-        OldData(member=member, host=host, volume=volume, days=DAYS_KEPT)
+        OldData(member=member, host=host, volume=volume, days=UNUSED_VOLUME_DAYS)
         for (host, volume), member in sorted(owners.items())
         if (host, volume) not in spared
     )

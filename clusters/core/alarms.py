@@ -3,39 +3,45 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from clusters.core.concern import Code, Concern
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.identity import as_hex
-from clusters.core.lost import Cure, advice_for
+from clusters.core.lost import DataLossRemedy, data_loss_advice
 from clusters.core.observed import MemberReport
-from clusters.core.sizes import in_unit, unit
-from clusters.core.space import fullest, quota_of
+from clusters.core.sizes import format_in_unit, get_unit_name
+from clusters.core.space import find_fullest_member, get_quota
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.core.writes import quota_advice
 
 NEARLY_FULL = 0.8
-SPACE_CODES = frozenset({Code.NO_SPACE, Code.QUOTA_EXCEEDED, Code.QUOTA_NEAR})
+SPACE_CODES = frozenset(
+    {IssueCode.NO_SPACE, IssueCode.QUOTA_EXCEEDED, IssueCode.QUOTA_NEAR}
+)
 # Defragmenting a big database takes longer than the five seconds of etcdctl.
-_PATIENCE = "--command-timeout=60s"
+_DEFRAG_TIMEOUT_FLAG = "--command-timeout=60s"
 
 
-def alarms(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Iterator[Concern]:
+def find_alarm_issues(
+    spec: ClusterSpec, serving: Mapping[str, MemberReport]
+) -> Iterator[HealthIssue]:
     """One member's alarm counts for the whole cluster: etcd then refuses writes
     everywhere."""
     raised = {alarm for said in serving.values() for alarm in said.alarms}
     if "CORRUPT" in raised:
-        yield _corrupt(spec, serving)
-    first = fullest(spec, serving)
+        yield _corruption_issue(spec, serving)
+    first = find_fullest_member(spec, serving)
     if first is None:
         return
-    share = first.db_size / quota_of(spec, first)
+    share = first.db_size / get_quota(spec, first)
     if "NOSPACE" in raised:
-        yield _full(spec, serving, first, has_room=share < NEARLY_FULL)
+        yield _no_space_issue(spec, serving, first, has_room=share < NEARLY_FULL)
     elif share >= NEARLY_FULL:
-        yield _nearly_full(spec, serving, first, is_over=share >= 1)
+        yield _quota_issue(spec, serving, first, is_over=share >= 1)
 
 
-def advising_quota(concern: Concern, name: str, quota: int | None) -> Concern:
+def with_quota_advice(
+    concern: HealthIssue, name: str, quota: int | None
+) -> HealthIssue:
     """The same concern; if a `quota` is proposed, it advises that over compaction."""
     if quota is None or concern.code not in SPACE_CODES:
         return concern
@@ -54,24 +60,28 @@ def corrupt_members(
     return found if len(found) < spec.size else []
 
 
-def _numbers(spec: ClusterSpec, said: MemberReport) -> dict[str, str]:
-    quota = quota_of(spec, said)
+def _usage_params(spec: ClusterSpec, said: MemberReport) -> dict[str, str]:
+    quota = get_quota(spec, said)
     whole = said.db_size if quota == float("inf") else int(quota)
-    used = in_unit(said.db_size, whole)
-    return {"used": used, "quota": in_unit(whole, whole), "unit": unit(whole)}
+    used = format_in_unit(said.db_size, whole)
+    return {
+        "used": used,
+        "quota": format_in_unit(whole, whole),
+        "unit": get_unit_name(whole),
+    }
 
 
-def _full(
+def _no_space_issue(
     spec: ClusterSpec,
     serving: Mapping[str, MemberReport],
     fullest: MemberReport,
     *,
     has_room: bool,
-) -> Concern:
-    numbers = _numbers(spec, fullest)
+) -> HealthIssue:
+    numbers = _usage_params(spec, fullest)
     if has_room:
-        return Concern(
-            code=Code.NO_SPACE,
+        return HealthIssue(
+            code=IssueCode.NO_SPACE,
             what=say(
                 "No writes: the database was full. It has free space again ({used} of "
                 "{quota} {unit}), but the alarm is still active.",
@@ -80,8 +90,8 @@ def _full(
             do=say("Disarm the alarm."),
             commands=(_etcdctl(spec, serving, "alarm disarm"),),
         )
-    return Concern(
-        code=Code.NO_SPACE,
+    return HealthIssue(
+        code=IssueCode.NO_SPACE,
         what=say(
             "No writes: the database is full ({used} of {quota} {unit}).", **numbers
         ),
@@ -91,54 +101,56 @@ def _full(
             "space, delete keys first: deletes still work."
         ),
         commands=(
-            *_make_room(spec, serving),
+            *_free_space_commands(spec, serving),
             _etcdctl(spec, serving, "alarm disarm"),
         ),
     )
 
 
-def _nearly_full(
+def _quota_issue(
     spec: ClusterSpec,
     serving: Mapping[str, MemberReport],
     fullest: MemberReport,
     *,
     is_over: bool,
-) -> Concern:
-    numbers = _numbers(spec, fullest)
+) -> HealthIssue:
+    numbers = _usage_params(spec, fullest)
     what = say("The database is nearly full: {used} of {quota} {unit}.", **numbers)
     if is_over:
         what = say(
             "The database is over its quota: {used} of {quota} {unit}.",
             **numbers,
         )
-    return Concern(
-        code=Code.QUOTA_EXCEEDED if is_over else Code.QUOTA_NEAR,
+    return HealthIssue(
+        code=IssueCode.QUOTA_EXCEEDED if is_over else IssueCode.QUOTA_NEAR,
         what=what,
         do=say(
             "Compact old revisions and defragment each member before etcd refuses "
             "writes. A member pauses during its defragmentation."
         ),
-        commands=_make_room(spec, serving),
+        commands=_free_space_commands(spec, serving),
     )
 
 
-def _make_room(
+def _free_space_commands(
     spec: ClusterSpec, serving: Mapping[str, MemberReport]
 ) -> tuple[str, str]:
     revision = max(said.revision for said in serving.values())
     return (
         _etcdctl(spec, serving, f"compact {revision}"),
-        _etcdctl(spec, serving, f"{_PATIENCE} defrag"),
+        _etcdctl(spec, serving, f"{_DEFRAG_TIMEOUT_FLAG} defrag"),
     )
 
 
-def _corrupt(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Concern:
+def _corruption_issue(
+    spec: ClusterSpec, serving: Mapping[str, MemberReport]
+) -> HealthIssue:
     named = {m.id: m.name for said in serving.values() for m in said.members}
     wrong = {i for said in serving.values() for i in said.corrupt if i}
     ids = {i for said in serving.values() for i in said.corrupt}
     if named and ids and ids.isdisjoint({0, *named}):
-        return Concern(
-            code=Code.CORRUPT,
+        return HealthIssue(
+            code=IssueCode.CORRUPT,
             what=say("No writes: a former member has left a CORRUPT alarm."),
             do=say("Disarm the alarm."),
             commands=(_etcdctl(spec, serving, "alarm disarm"),),
@@ -153,10 +165,10 @@ def _corrupt(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Concern:
             names=", ".join(sorted(named.get(i, as_hex(i)) for i in wrong)),
         )
     names = ", ".join(corrupt_members(spec, serving))
-    return Concern(
-        code=Code.CORRUPT,
+    return HealthIssue(
+        code=IssueCode.CORRUPT,
         what=what,
-        do=advice_for(Cure.REPLACE, names)
+        do=data_loss_advice(DataLossRemedy.REPLACE, names)
         if names
         else say(
             "Compare the members' hashes to find the corrupt one. Save a snapshot of "
@@ -169,12 +181,12 @@ def _corrupt(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> Concern:
 
 def _etcdctl(spec: ClusterSpec, serving: Mapping[str, MemberReport], what: str) -> str:
     """For the serving members, the leader comes last."""
-    names = sorted(serving, key=lambda n: _leads(serving[n]))
+    names = sorted(serving, key=lambda n: _is_leader(serving[n]))
     endpoints = ",".join(spec.endpoint(spec.member(name)) for name in names)
     wants_login = any(said.wants_login for said in serving.values())
     user = " --user=root" if wants_login else ""
     return f"etcdctl --endpoints={endpoints}{user} {what}"
 
 
-def _leads(said: MemberReport) -> bool:
+def _is_leader(said: MemberReport) -> bool:
     return said.leader_id == said.member_id != 0

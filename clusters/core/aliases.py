@@ -5,12 +5,12 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from clusters.core.errors import Problem
 from clusters.core.names import default_member_names, instance_name
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import Text, say
 
 FIELD = "member_aliases"
-MOST = 16
-_LONGEST = 253
+MAX_ALIASES = 16
+_MAX_LENGTH = 253
 
 # Like DNS names, but with underscores: Compose accepts them, hostnames do not.
 _NAME = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?")
@@ -19,17 +19,17 @@ _NAME = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?")
 def is_alias(name: str) -> bool:
     """Whether a container can be found by this name, and it means nothing else."""
     labels = name.split(".")
-    is_whole = len(name) <= _LONGEST and all(map(_NAME.fullmatch, labels))
+    is_whole = len(name) <= _MAX_LENGTH and all(map(_NAME.fullmatch, labels))
     return is_whole and name.lower() != "localhost" and not labels[-1].isdigit()
 
 
-def own_names(members: Iterable[str], cluster: str) -> set[str]:
+def get_default_names(members: Iterable[str], cluster: str) -> set[str]:
     """What members and their containers are called by themselves."""
     return {name for m in members for name in (m, instance_name(cluster, m))}
 
 
 def alias_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     """Names that lead nowhere, or to another member than the one they stand for."""
     if not request.member_aliases:
@@ -43,15 +43,17 @@ def alias_problems(
         if member not in members:
             text = say("There is no member named {name}.", name=member[:60])
             yield _problem("alias_of_nobody", text)
-        if len(aliases) > MOST:
-            text = say("A member can have at most {most} additional names.", most=MOST)
+        if len(aliases) > MAX_ALIASES:
+            text = say(
+                "A member can have at most {most} additional names.", most=MAX_ALIASES
+            )
             yield _problem("aliases_too_many", text)
-        others = own_names((m for m in members if m != member), request.name)
-        for alias in aliases[:MOST]:
-            yield from _one_problem(alias, others)
+        others = get_default_names((m for m in members if m != member), request.name)
+        for alias in aliases[:MAX_ALIASES]:
+            yield from _single_alias_problems(alias, others)
 
 
-def _one_problem(alias: str, others: set[str]) -> Iterator[Problem]:
+def _single_alias_problems(alias: str, others: set[str]) -> Iterator[Problem]:
     if not is_alias(alias):
         text = say("“{name}” is not a valid container name.", name=alias[:60])
         yield _problem("alias_invalid", text)

@@ -3,13 +3,13 @@
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
-from clusters.core.observed import MemberReport, Squatter
+from clusters.core.observed import MemberReport, PortHolder
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.topology import quorum
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Heard:
+class CheckedReports:
     """The reports of one cluster's members, without the answers of strangers at their
     ports.
 
@@ -21,12 +21,12 @@ class Heard:
     found_id: int = 0
 
 
-def sort_out(
+def check_cluster_ids(
     spec: ClusterSpec,
     own: Collection[int],
     reports: Mapping[str, MemberReport],
     running: Collection[str],
-) -> Heard:
+) -> CheckedReports:
     """Separate the answers of this cluster from those of others.
 
     `own` are the known IDs of the cluster; empty when none is known yet. When a
@@ -34,16 +34,20 @@ def sort_out(
     one, it is this cluster with replaced data, not a stranger.
     """
     answering = {name: said for name, said in reports.items() if said.reachable}
-    others = {n for n in answering if not is_own(spec, spec.member(n), own, reports[n])}
+    others = {
+        n for n in answering if not is_own_report(spec, spec.member(n), own, reports[n])
+    }
     ids = {reports[name].cluster_id for name in others}
     is_moved = others == answering.keys() <= set(running) and len(ids) == 1
     if is_moved and len(others) >= quorum(spec.size):
-        return Heard(reports=reports, found_id=ids.pop())
-    sorted_out = {n: _stranger(r) if n in others else r for n, r in reports.items()}
-    return Heard(reports=_each_once(sorted_out))
+        return CheckedReports(reports=reports, found_id=ids.pop())
+    sorted_out = {
+        n: _foreign_etcd_report(r) if n in others else r for n, r in reports.items()
+    }
+    return CheckedReports(reports=_deduplicate(sorted_out))
 
 
-def is_own(
+def is_own_report(
     spec: ClusterSpec, member: MemberSpec, own: Collection[int], said: MemberReport
 ) -> bool:
     """Whether an answer comes from this cluster.
@@ -59,18 +63,18 @@ def is_own(
     return said.member_id == spec.member_id(member)
 
 
-def _stranger(said: MemberReport) -> MemberReport:
+def _foreign_etcd_report(said: MemberReport) -> MemberReport:
     """The report of a member whose port another etcd holds."""
     return MemberReport(
         endpoint=said.endpoint,
         reachable=False,
         error="another etcd",
         cluster_id=said.cluster_id,
-        port_holder=Squatter.ETCD,
+        port_holder=PortHolder.ETCD,
     )
 
 
-def _each_once(reports: Mapping[str, MemberReport]) -> Mapping[str, MemberReport]:
+def _deduplicate(reports: Mapping[str, MemberReport]) -> Mapping[str, MemberReport]:
     """Count a member once that also answers at the port of another."""
     by_id: dict[int, list[str]] = {}
     for name, said in reports.items():
@@ -81,4 +85,7 @@ def _each_once(reports: Mapping[str, MemberReport]) -> Mapping[str, MemberReport
         listed = {m.name for n in names for m in reports[n].members if m.id == identity}
         itself = next((name for name in names if name in listed), names[0])
         twice |= {name: reports[name] for name in names if name != itself}
-    return {**reports, **{name: _stranger(said) for name, said in twice.items()}}
+    return {
+        **reports,
+        **{name: _foreign_etcd_report(said) for name, said in twice.items()},
+    }

@@ -4,48 +4,48 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from clusters.core.concern import Code, Concern
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.health import ClusterState, MemberStatus
 from clusters.core.text import NOTHING, Text, say
-from clusters.core.verdict import MemberNow, Verdict
+from clusters.core.verdict import HealthSummary, MemberHealth
 
-_MOST_NAMES = 3
+_MAX_NAMES = 3
 _COMPACT = say("Compact and defragment")
-_THREATS: Mapping[Code, tuple[Text, Text]] = {
-    Code.DEFINITION_OUTDATED: (
+_THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
+    IssueCode.DEFINITION_OUTDATED: (
         say("The configuration is outdated"),
         say("Adopt the running members"),
     ),
-    Code.CORRUPT: (
+    IssueCode.CORRUPT: (
         say("The members' data differ"),
         say("Compare the members' hashes"),
     ),
-    Code.DIFFERS: (
+    IssueCode.DIFFERS: (
         say("A member's data differs from the others"),
         say("Replace that member"),
     ),
-    Code.DATA_REMOVED: (
+    IssueCode.DATA_REMOVED: (
         say("The data of a running member was removed"),
         say("Save a snapshot of it before it stops"),
     ),
-    Code.DATA_RESET: (
+    IssueCode.DATA_RESET: (
         say("The data went back to an older revision"),
         say("Accept the data, or restore a backup"),
     ),
-    Code.NO_SPACE: (
+    IssueCode.NO_SPACE: (
         say("No writes: the database is full"),
         say("Compact and defragment, then disarm the alarm"),
     ),
-    Code.OTHER_ID: (
+    IssueCode.OTHER_ID: (
         say("The members report a different cluster ID"),
         say("Accept the ID if you restored the cluster"),
     ),
-    Code.FOREIGN_PROCESS: (
+    IssueCode.FOREIGN_PROCESS: (
         say("Another program answers at a member's port"),
         say("Stop that program"),
     ),
-    Code.QUOTA_EXCEEDED: (say("The database exceeds its quota"), _COMPACT),
-    Code.QUOTA_NEAR: (say("The database is nearly full"), _COMPACT),
+    IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), _COMPACT),
+    IssueCode.QUOTA_NEAR: (say("The database is nearly full"), _COMPACT),
 }
 
 # Of one member, of several, and what to do; the worst first.
@@ -79,7 +79,7 @@ _DOWN: Mapping[MemberStatus, tuple[Text, Text, Text]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Brief:
+class HealthBrief:
     """Both are empty while nothing is wrong."""
 
     cause: Text = NOTHING
@@ -89,37 +89,42 @@ class Brief:
         return {"cause": self.cause.as_json(), "act": self.act.as_json()}
 
 
-def brief(
-    judged: Verdict,
-    members: Sequence[MemberNow],
-    concerns: Sequence[Concern],
+def build_health_brief(
+    judged: HealthSummary,
+    members: Sequence[MemberHealth],
+    concerns: Sequence[HealthIssue],
     *,
     restarts: bool,
-) -> Brief:
+) -> HealthBrief:
     """The cause that weighs most, and what mends it."""
     if judged.state in {ClusterState.HEALTHY, ClusterState.UNKNOWN}:
-        return Brief()
-    told = [_threat(judged, concerns), *_down(members, restarts=restarts)]
+        return HealthBrief()
+    told = [
+        _issue_brief(judged, concerns),
+        *_down_member_briefs(members, restarts=restarts),
+    ]
     causes = [one for one in told if one.cause]
     if not causes:
-        return Brief(cause=judged.what, act=judged.do)
+        return HealthBrief(cause=judged.what, act=judged.do)
     cause = causes[0].cause
     for other in causes[1:]:
         cause = say("{first}; {second}", first=cause, second=other.cause)
-    return Brief(cause=cause, act=causes[0].act)
+    return HealthBrief(cause=cause, act=causes[0].act)
 
 
-def _threat(judged: Verdict, concerns: Sequence[Concern]) -> Brief:
+def _issue_brief(judged: HealthSummary, concerns: Sequence[HealthIssue]) -> HealthBrief:
     """Without a quorum its members come first, unless others are at their ports."""
     found = next((one.code for one in concerns if one.is_threat), None)
     leads = judged.state == ClusterState.DEGRADED or found in {
-        Code.FOREIGN_PROCESS,
-        Code.DEFINITION_OUTDATED,
+        IssueCode.FOREIGN_PROCESS,
+        IssueCode.DEFINITION_OUTDATED,
     }
-    return Brief(*_THREATS[found]) if found and leads else Brief()
+    return HealthBrief(*_THREATS[found]) if found and leads else HealthBrief()
 
 
-def _down(members: Sequence[MemberNow], *, restarts: bool) -> Iterator[Brief]:
+def _down_member_briefs(
+    members: Sequence[MemberHealth], *, restarts: bool
+) -> Iterator[HealthBrief]:
     """Members that do not serve, by what is wrong with them; the worst first."""
     down = [member for member in members if not (member.serves or member.is_port_taken)]
     gone = [member for member in down if member.status != MemberStatus.STARTED]
@@ -128,16 +133,16 @@ def _down(members: Sequence[MemberNow], *, restarts: bool) -> Iterator[Brief]:
         names = [member.name for member in gone or down if member.status == status]
         if not names:
             continue
-        who = _listed(names)
+        who = _format_names(names)
         cause = Text((one if len(names) == 1 else several).template, {"names": who})
         is_asked = all(m.is_stopped for m in down if m.name in names)
         if status == MemberStatus.UNSTARTED and (is_asked or not restarts):
-            yield Brief(cause, say("Start {name}", name=who))
+            yield HealthBrief(cause, say("Start {name}", name=who))
         else:
-            yield Brief(cause, Text(act.template, {"names": who}))
+            yield HealthBrief(cause, Text(act.template, {"names": who}))
 
 
-def _listed(names: Sequence[str]) -> Text | str:
-    if len(names) > _MOST_NAMES:
+def _format_names(names: Sequence[str]) -> Text | str:
+    if len(names) > _MAX_NAMES:
         return say("{count} members", count=len(names))
     return ", ".join(names)

@@ -6,7 +6,7 @@ from urllib.parse import parse_qs, unquote
 
 from clusters.core.addresses import url_problem
 from clusters.core.errors import Problem, SpecError
-from clusters.core.places import BUCKET, PlaceAddress
+from clusters.core.places import BUCKET, DestinationAddress
 from clusters.core.text import Text, say
 
 _URI = re.compile(r"(?P<scheme>s3[an]?|gs|oss|cos|b2|r2)://(?P<path>.*)", re.IGNORECASE)
@@ -40,7 +40,7 @@ _VIRTUAL_HOSTS_ONLY = (".aliyuncs.com", ".myqcloud.com")
 _GOOGLE = "https://storage.googleapis.com"
 
 
-def parse_address(given: PlaceAddress) -> PlaceAddress:
+def parse_address(given: DestinationAddress) -> DestinationAddress:
     """The same destination as s3://BUCKET/FOLDER, with its endpoint and region.
 
     Anything that is no bucket address is returned unchanged. SpecError if the fields
@@ -55,30 +55,32 @@ def parse_address(given: PlaceAddress) -> PlaceAddress:
     url = _URL.fullmatch(address)
     if url and _AWS_CONSOLE.fullmatch(url["host"].lower()):
         return _with_endpoint(_from_console(where, url))
-    if url and (url["scheme"] or _service(url["host"])):
+    if url and (url["scheme"] or _parse_service_host(url["host"])):
         return _from_url(where, url)
     return given
 
 
-def _from_uri(where: PlaceAddress, uri: re.Match[str]) -> PlaceAddress:
+def _from_uri(where: DestinationAddress, uri: re.Match[str]) -> DestinationAddress:
     scheme = uri["scheme"].lower()
     endpoint = where.endpoint or (_GOOGLE if scheme == "gs" else "")
     if not endpoint and not scheme.startswith("s3"):
         text = say("Enter the S3 endpoint that your provider shows for this bucket.")
-        raise _refused("endpoint", "endpoint_missing", text)
+        raise _field_error("endpoint", "endpoint_missing", text)
     return replace(where, address=BUCKET + uri["path"], endpoint=endpoint)
 
 
-def _from_arn(where: PlaceAddress, arn: re.Match[str]) -> PlaceAddress:
+def _from_arn(where: DestinationAddress, arn: re.Match[str]) -> DestinationAddress:
     if arn["partition"] != "aws" and not (where.region or where.endpoint):
-        raise _refused("region", "region_missing", say("Enter the bucket's region."))
+        raise _field_error(
+            "region", "region_missing", say("Enter the bucket's region.")
+        )
     return replace(where, address=BUCKET + arn["path"])
 
 
-def _from_console(where: PlaceAddress, url: re.Match[str]) -> PlaceAddress:
+def _from_console(where: DestinationAddress, url: re.Match[str]) -> DestinationAddress:
     page = _CONSOLE_PATH.fullmatch(url["path"] or "")
     if page is None:
-        raise _no_bucket()
+        raise _no_bucket_error()
     query = {name: values[0] for name, values in parse_qs(url["query"] or "").items()}
     return replace(
         where,
@@ -87,27 +89,27 @@ def _from_console(where: PlaceAddress, url: re.Match[str]) -> PlaceAddress:
     )
 
 
-def _from_url(where: PlaceAddress, url: re.Match[str]) -> PlaceAddress:
+def _from_url(where: DestinationAddress, url: re.Match[str]) -> DestinationAddress:
     """At an unknown server the bucket is in the path, unless `virtual_host` is set."""
     host, bucket = url["host"].lower(), ""
     if wrong := url_problem(_scheme(url) + host):
-        raise _refused("address", "address_invalid", wrong)
-    if service := _service(host):
+        raise _field_error("address", "address_invalid", wrong)
+    if service := _parse_service_host(host):
         bucket = service.get("bucket", "")
     elif where.virtual_host:
         bucket, _, host = host.partition(".")
     path = f"{bucket}{unquote(url['path'] or '')}".strip("/")
     if not path or not host or url["query"]:
-        raise _no_bucket()
+        raise _no_bucket_error()
     named = replace(where, address=BUCKET + path)
     found = _with_endpoint(replace(named, endpoint=_scheme(url) + host))
     if where.endpoint and _with_endpoint(named).endpoint.rstrip("/") != found.endpoint:
         text = say("The address names another server. Leave this field empty.")
-        raise _refused("endpoint", "endpoint_conflict", text)
+        raise _field_error("endpoint", "endpoint_conflict", text)
     return found
 
 
-def _with_endpoint(where: PlaceAddress) -> PlaceAddress:
+def _with_endpoint(where: DestinationAddress) -> DestinationAddress:
     """Take the bucket out of the endpoint, and the region from its host name."""
     url = _URL.fullmatch(where.endpoint)
     if url is None or url["query"] or url["host"].endswith(":"):
@@ -115,12 +117,12 @@ def _with_endpoint(where: PlaceAddress) -> PlaceAddress:
     host, path = url["host"].lower(), (url["path"] or "").rstrip("/")
     if path in {f"/{where.bucket}", f"/{where.bucket}/{where.prefix}"}:
         path = ""
-    service = _service(host)
+    service = _parse_service_host(host)
     if not service:
         return replace(where, endpoint=_scheme(url) + host + path)
     if path or service.get("bucket", where.bucket) != where.bucket:
         text = say("This URL names another bucket or folder than the address does.")
-        raise _refused("endpoint", "endpoint_conflict", text)
+        raise _field_error("endpoint", "endpoint_conflict", text)
     # No wildcard certificate covers a bucket name with a dot.
     in_host = "bucket" in service and "." not in where.bucket
     return replace(
@@ -133,7 +135,7 @@ def _with_endpoint(where: PlaceAddress) -> PlaceAddress:
     )
 
 
-def _service(host: str) -> dict[str, str]:
+def _parse_service_host(host: str) -> dict[str, str]:
     """Server, bucket and region in the host name of a known service; else empty."""
     for pattern in _SERVICES:
         if found := pattern.fullmatch(host.lower()):
@@ -145,10 +147,10 @@ def _scheme(url: re.Match[str]) -> str:
     return (url["scheme"] or "https://").lower()
 
 
-def _no_bucket() -> SpecError:
+def _no_bucket_error() -> SpecError:
     text = say("Enter the URL of a bucket, such as https://s3.example.com/backups.")
-    return _refused("address", "address_invalid", text)
+    return _field_error("address", "address_invalid", text)
 
 
-def _refused(field: str, code: str, text: Text) -> SpecError:
+def _field_error(field: str, code: str, text: Text) -> SpecError:
     return SpecError([Problem(field=field, code=code, text=text)])

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 
-def causes_of(error: BaseException | None) -> Iterator[BaseException]:
+def iter_causes(error: BaseException | None) -> Iterator[BaseException]:
     """The error itself first. The library requests keeps some of them only as arguments
     of others."""
     seen: set[int] = set()

@@ -3,24 +3,28 @@
 import shlex
 from collections.abc import Iterator
 
-from clusters.core.container import DATA_DIR, Bounds, Container
-from clusters.core.leaving import exported, network_subnet, static_flags
+from clusters.core.container import DATA_DIR, Container, ContainerLimits
+from clusters.core.leaving import (
+    build_standalone_container,
+    network_subnet,
+    static_flags,
+)
 from clusters.core.spec import ClusterSpec
 
 # What makes room for members of the same names, on the same data.
-IN_PLACE = (
+CONTAINER_NOTICE = (
     "# The panel's own containers have these names, and it would create them again:",
     "# first pause automatic repair, then remove them, but not their volumes. Data in",
     "# the volumes is reused.",
 )
-EMPTY = (
+PROCESS_NOTICE = (
     "# It starts EMPTY, with the same cluster ID: the cluster's data stays in the",
     "# panel's folder until the cluster is deleted there. The panel's own processes",
     "# use the same ports: first pause automatic repair, then stop them.",
 )
 
 
-def commands_of(spec: ClusterSpec, *, repository: str = "") -> tuple[str, ...]:
+def export_commands(spec: ClusterSpec, *, repository: str = "") -> tuple[str, ...]:
     """The lines of a shell script that creates what is missing and changes nothing
     else."""
     if spec.capabilities.containers:
@@ -28,7 +32,7 @@ def commands_of(spec: ClusterSpec, *, repository: str = "") -> tuple[str, ...]:
     return tuple(_process_lines(spec))
 
 
-def docker_run(container: Container) -> tuple[str, ...]:
+def docker_run_args(container: Container) -> tuple[str, ...]:
     """The words after `docker run` that make it."""
     program, *flags = container.command
     address = (f"--ip={container.address}",) if container.address else ()
@@ -45,14 +49,14 @@ def docker_run(container: Container) -> tuple[str, ...]:
         ),
         f"--volume={container.volume}:{DATA_DIR}",
         *(f"--label={key}={value}" for key, value in container.labels.items()),
-        *_bounded(container.bounds),
+        *_limit_args(container.bounds),
         f"--entrypoint={program}",
         container.image,
         *flags,
     )
 
 
-def _bounded(bounds: Bounds) -> Iterator[str]:
+def _limit_args(bounds: ContainerLimits) -> Iterator[str]:
     yield from (f"--cap-drop={name}" for name in bounds.dropped)
     yield from (f"--security-opt={option}" for option in bounds.security)
     if bounds.read_only:
@@ -67,7 +71,7 @@ def _bounded(bounds: Bounds) -> Iterator[str]:
     yield from (f"--log-opt={key}={value}" for key, value in bounds.log_options.items())
 
 
-def network_create(spec: ClusterSpec) -> tuple[str, ...]:
+def network_create_args(spec: ClusterSpec) -> tuple[str, ...]:
     """The command that makes the network of the members; none for one of others."""
     if not spec.owns_network:
         return ()
@@ -77,25 +81,25 @@ def network_create(spec: ClusterSpec) -> tuple[str, ...]:
 
 
 def _docker_lines(spec: ClusterSpec, repository: str) -> Iterator[str]:
-    yield from IN_PLACE
+    yield from CONTAINER_NOTICE
     for host in spec.hosts:
         if len(spec.hosts) > 1:
             yield f"# on {host}:"
-        if create := network_create(spec):
+        if create := network_create_args(spec):
             look = shlex.join(("docker", "network", "inspect", spec.network_name))
             yield f"{look} >/dev/null 2>&1 || {shlex.join(('docker', *create))}"
         for member in spec.on(host):
             yield shlex.join(("docker", "volume", "create", spec.volume(member)))
         for member in spec.on(host):
-            made = exported(spec, member, repository)
+            made = build_standalone_container(spec, member, repository)
             start = ("docker", "run", "--detach", f"--restart={made.restart}")
-            yield shlex.join((*start, *docker_run(made)))
+            yield shlex.join((*start, *docker_run_args(made)))
 
 
 def _process_lines(spec: ClusterSpec) -> Iterator[str]:
     yield f"# etcd {spec.version}; each line in a terminal of its own. Data goes into"
     yield "# folders below the one where it is started."
-    yield from EMPTY
+    yield from PROCESS_NOTICE
     for member in spec.members:
         flags = static_flags(spec, member, f"{spec.instance(member)}.etcd")
         yield shlex.join(("etcd", *flags))

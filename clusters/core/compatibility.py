@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from clusters.core.meeting import StoreProtocol
-from clusters.core.releases import LINES, Version
+from clusters.core.releases import MINOR_RELEASES, Version
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import Text, say
 
@@ -21,68 +21,72 @@ _NO_V2_STORE = Version(3, 6, 0)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Misfit:
+class Incompatibility:
     """Why a release cannot do what is asked of it."""
 
     code: str
     text: Text
 
 
-def misfit(
+def check_mode_support(
     mode: BootstrapMode, version: Version, *, with_tls: bool = False
-) -> Misfit | None:
+) -> Incompatibility | None:
     """Why members of a release cannot meet in a mode; None when they can."""
     line = f"{version.major}.{version.minor}"
     match mode:
         case BootstrapMode.STATIC:
             return None
         case BootstrapMode.DISCOVERY_V2:
-            return _v2_gone(line) if version >= _NO_V2 else None
+            return _v2_removed(line) if version >= _NO_V2 else None
         case BootstrapMode.DISCOVERY_PUBLIC:
-            return _public_gone(line) if version >= _NO_V2 else None
+            return _public_unsupported(line) if version >= _NO_V2 else None
         case BootstrapMode.DISCOVERY_V3:
-            return _v3_not_yet(line) if version < _V3 else None
+            return _v3_unsupported(line) if version < _V3 else None
         case BootstrapMode.DNS_SRV:
-            return None if with_tls or version >= _SRV_OVER_HTTP else _srv(line)
+            return (
+                None if with_tls or version >= _SRV_OVER_HTTP else _srv_needs_tls(line)
+            )
 
 
-def _v2_gone(line: str) -> Misfit:
+def _v2_removed(line: str) -> Incompatibility:
     text = say(
         "etcd {line} no longer supports v2 discovery (--discovery). Choose etcd 3.6 "
         "or older, or the mode discovery_v3.",
         line=line,
     )
-    return Misfit(code="v2_discovery_gone", text=text)
+    return Incompatibility(code="v2_discovery_gone", text=text)
 
 
-def _public_gone(line: str) -> Misfit:
+def _public_unsupported(line: str) -> Incompatibility:
     text = say(
         "etcd {line} cannot use the public discovery service, which supports only v2 "
         "discovery. Choose etcd 3.6 or older, or another mode.",
         line=line,
     )
-    return Misfit(code="public_discovery_gone", text=text)
+    return Incompatibility(code="public_discovery_gone", text=text)
 
 
-def _v3_not_yet(line: str) -> Misfit:
+def _v3_unsupported(line: str) -> Incompatibility:
     text = say(
         "etcd {line} does not support v3 discovery, which was added in 3.6. Choose "
         "etcd 3.6 or newer, or the mode discovery_v2.",
         line=line,
     )
-    return Misfit(code="v3_discovery_not_yet", text=text)
+    return Incompatibility(code="v3_discovery_not_yet", text=text)
 
 
-def _srv(line: str) -> Misfit:
+def _srv_needs_tls(line: str) -> Incompatibility:
     text = say(
         "etcd {line} supports DNS SRV only with TLS: it stops if there are no "
         "_etcd-server-ssl records. Choose etcd 3.5 or newer, or another mode.",
         line=line,
     )
-    return Misfit(code="srv_needs_tls", text=text)
+    return Incompatibility(code="srv_needs_tls", text=text)
 
 
-def store_misfit(protocol: StoreProtocol, version: Version) -> Misfit | None:
+def check_store_support(
+    protocol: StoreProtocol, version: Version
+) -> Incompatibility | None:
     """Why a release cannot be a discovery store of a protocol."""
     if protocol == StoreProtocol.V3 or version < _NO_V2_STORE:
         return None
@@ -91,10 +95,12 @@ def store_misfit(protocol: StoreProtocol, version: Version) -> Misfit | None:
         "3.5 or older.",
         version=str(version),
     )
-    return Misfit(code="store_without_v2", text=text)
+    return Incompatibility(code="store_without_v2", text=text)
 
 
-def proxy_misfit(mode: BootstrapMode, version: Version) -> Misfit | None:
+def check_proxy_support(
+    mode: BootstrapMode, version: Version
+) -> Incompatibility | None:
     """Why members beyond the size cannot be proxies; None when they can."""
     if version >= _NO_V2_STORE:
         text = say(
@@ -102,20 +108,24 @@ def proxy_misfit(mode: BootstrapMode, version: Version) -> Misfit | None:
             "“cluster is full”. Choose etcd 3.5 or older, or a larger size.",
             version=str(version),
         )
-        return Misfit(code="proxies_gone", text=text)
+        return Incompatibility(code="proxies_gone", text=text)
     if mode == BootstrapMode.DNS_SRV:
         text = say(
             "Proxies are not available with DNS SRV. Choose another mode, or a larger "
             "size."
         )
-        return Misfit(code="proxies_not_with_srv", text=text)
+        return Incompatibility(code="proxies_not_with_srv", text=text)
     return None
 
 
-def grid(
+def compatibility_matrix(
     *, with_tls: bool = False
-) -> Iterator[tuple[BootstrapMode, Version, Misfit | None]]:
+) -> Iterator[tuple[BootstrapMode, Version, Incompatibility | None]]:
     """Every mode with the newest release of every line."""
     for mode in BootstrapMode:
-        for line in LINES.values():
-            yield mode, line.newest, misfit(mode, line.newest, with_tls=with_tls)
+        for line in MINOR_RELEASES.values():
+            yield (
+                mode,
+                line.newest,
+                check_mode_support(mode, line.newest, with_tls=with_tls),
+            )

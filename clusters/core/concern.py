@@ -7,7 +7,7 @@ from typing import Any
 from clusters.core.text import NOTHING, Text
 
 
-class Code(StrEnum):
+class IssueCode(StrEnum):
     """A concern in one word, for programs; the first ones are the worst."""
 
     DEFINITION_OUTDATED = "definition_outdated"
@@ -25,10 +25,10 @@ class Code(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Concern:
+class HealthIssue:
     """What, what to do, and the lines that do it. Not each makes a cluster ill."""
 
-    code: Code
+    code: IssueCode
     what: Text
     do: Text = NOTHING
     commands: tuple[str, ...] = ()

@@ -2,26 +2,26 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from clusters.core.alarms import alarms
-from clusters.core.belonging import Heard
-from clusters.core.concern import Code, Concern
+from clusters.core.alarms import find_alarm_issues
+from clusters.core.belonging import CheckedReports
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.identity import as_hex
-from clusters.core.observed import MemberReport, Squatter
-from clusters.core.reached import Reached
+from clusters.core.observed import MemberReport, PortHolder
+from clusters.core.reached import RevisionWatermark
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say, say_count
 
-_NEVER_FELL = Reached()
+_NO_WATERMARK = RevisionWatermark()
 
 
-def concerns(
+def find_health_issues(
     spec: ClusterSpec,
-    heard: Heard,
+    heard: CheckedReports,
     known_id: int,
     emptied: Sequence[str] = (),
-    reached: Reached = _NEVER_FELL,
+    reached: RevisionWatermark = _NO_WATERMARK,
     odd: Sequence[str] = (),
-) -> tuple[Concern, ...]:
+) -> tuple[HealthIssue, ...]:
     """Everything beside the number of serving members that needs attention, the worst
     first.
 
@@ -30,20 +30,20 @@ def concerns(
     """
     serving = {n: r for n, r in heard.reports.items() if r.serves}
     found = [
-        *alarms(spec, serving),
-        *_odd(odd),
-        *_emptied(emptied),
-        *_anew(reached),
-        *_other_id(heard, known_id),
-        *_strangers(spec, heard.reports),
+        *find_alarm_issues(spec, serving),
+        *_divergence_issues(odd),
+        *_data_removed_issues(emptied),
+        *_data_reset_issues(reached),
+        *_cluster_id_issues(heard, known_id),
+        *_foreign_process_issues(spec, heard.reports),
     ]
-    return tuple(sorted(found, key=lambda one: list(Code).index(one.code)))
+    return tuple(sorted(found, key=lambda one: list(IssueCode).index(one.code)))
 
 
-def _odd(names: Sequence[str]) -> Iterator[Concern]:
+def _divergence_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
     if names:
-        yield Concern(
-            code=Code.DIFFERS,
+        yield HealthIssue(
+            code=IssueCode.DIFFERS,
             what=say_count(
                 len(names),
                 "The data of {names} differs from the majority, and clients can read "
@@ -56,10 +56,10 @@ def _odd(names: Sequence[str]) -> Iterator[Concern]:
         )
 
 
-def _emptied(names: Sequence[str]) -> Iterator[Concern]:
+def _data_removed_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
     if names:
-        yield Concern(
-            code=Code.DATA_REMOVED,
+        yield HealthIssue(
+            code=IssueCode.DATA_REMOVED,
             what=say_count(
                 len(names),
                 "The data of {names} was deleted outside the panel. The member still "
@@ -72,10 +72,10 @@ def _emptied(names: Sequence[str]) -> Iterator[Concern]:
         )
 
 
-def _anew(reached: Reached) -> Iterator[Concern]:
+def _data_reset_issues(reached: RevisionWatermark) -> Iterator[HealthIssue]:
     if reached.went_back:
-        yield Concern(
-            code=Code.DATA_RESET,
+        yield HealthIssue(
+            code=IssueCode.DATA_RESET,
             what=say(
                 "The data went back from revision {before} ({when} UTC) to {after} "
                 "({then} UTC): it was reset or restored outside the panel.",
@@ -95,10 +95,10 @@ def _minute(moment: str) -> str:
     return moment[:16].replace("T", " ")
 
 
-def _other_id(heard: Heard, known_id: int) -> Iterator[Concern]:
+def _cluster_id_issues(heard: CheckedReports, known_id: int) -> Iterator[HealthIssue]:
     if heard.found_id:
-        yield Concern(
-            code=Code.OTHER_ID,
+        yield HealthIssue(
+            code=IssueCode.OTHER_ID,
             what=say(
                 "The members report another cluster ID: {found} instead of {known}.",
                 found=as_hex(heard.found_id),
@@ -111,17 +111,17 @@ def _other_id(heard: Heard, known_id: int) -> Iterator[Concern]:
         )
 
 
-def _strangers(
+def _foreign_process_issues(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
-) -> Iterator[Concern]:
+) -> Iterator[HealthIssue]:
     there = {name: said for name, said in reports.items() if said.port_holder}
     if not there:
         return
     ports = [spec.member(name).client_port for name in there]
-    yield Concern(
-        code=Code.FOREIGN_PROCESS,
-        what=answered_by(
-            ports, [Squatter(said.port_holder) for said in there.values()]
+    yield HealthIssue(
+        code=IssueCode.FOREIGN_PROCESS,
+        what=describe_port_holders(
+            ports, [PortHolder(said.port_holder) for said in there.values()]
         ),
         do=say(
             "Stop it, or move it to another port: clients of this cluster may "
@@ -130,24 +130,24 @@ def _strangers(
     )
 
 
-def answered_by(ports: Sequence[int], who: Sequence[Squatter]) -> Text:
+def describe_port_holders(ports: Sequence[int], who: Sequence[PortHolder]) -> Text:
     """Who is at the ports of members, as far as can be known."""
     numbers = ", ".join(map(str, ports))
-    if set(who) == {Squatter.ETCD}:
+    if set(who) == {PortHolder.ETCD}:
         return say_count(
             len(ports),
             "Another etcd answers on port {ports}.",
             "Another etcd answers on ports {ports}.",
             ports=numbers,
         )
-    if set(who) == {Squatter.TLS}:
+    if set(who) == {PortHolder.TLS}:
         return say_count(
             len(ports),
             "A TLS service answers on port {ports}, but the members do not use TLS.",
             "A TLS service answers on ports {ports}, but the members do not use TLS.",
             ports=numbers,
         )
-    if set(who) == {Squatter.SILENT}:
+    if set(who) == {PortHolder.SILENT}:
         return say_count(
             len(ports),
             "Another program holds port {ports} of a stopped member: it accepts "

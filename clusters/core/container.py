@@ -16,7 +16,7 @@ OPEN_FILES = 65_536
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Bounds:
+class ContainerLimits:
     """The limits of a container: its rights, its resources and its log.
 
     `memory` and `cpus` are what its user allows each member (core.container_settings).
@@ -35,7 +35,7 @@ class Bounds:
     log_options: Mapping[str, str]
 
 
-BOUNDS = Bounds(
+DEFAULT_LIMITS = ContainerLimits(
     dropped=("ALL",),
     security=("no-new-privileges",),
     read_only=True,
@@ -70,7 +70,7 @@ class Container:
     name_servers: tuple[str, ...] = ()
     restart: str = "no"
     labels: Mapping[str, str] = field(default_factory=dict)
-    bounds: Bounds = BOUNDS
+    bounds: ContainerLimits = DEFAULT_LIMITS
 
 
 def network_aliases(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:

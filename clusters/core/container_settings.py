@@ -12,8 +12,8 @@ from clusters.core.errors import Problem
 from clusters.core.images import image_problems, image_version, split_reference
 from clusters.core.names import LABEL
 from clusters.core.quantities import parse_cpus, parse_size
-from clusters.core.request import ClusterRequest, HostOffer, capabilities_of
-from clusters.core.sizes import in_unit, unit
+from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
+from clusters.core.sizes import format_in_unit, get_unit_name
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 
@@ -24,16 +24,16 @@ SETTINGS = ("image", "memory", "cpus", "labels")
 
 _MIB = 1024**2
 # Besides its database, which it reads as if it were memory.
-LEAST_MEMORY = 64 * _MIB
+MIN_MEMORY = 64 * _MIB
 # With less, it is paused for longer than members wait for a heartbeat.
-LEAST_CPUS = 0.1
-MOST_LABELS = 50
-_LONGEST_KEY, _LONGEST_VALUE = 200, 2000
+MIN_CPUS = 0.1
+MAX_LABELS = 50
+_MAX_KEY_LENGTH, _MAX_VALUE_LENGTH = 200, 2000
 
 _UNITS = {"": 1, "k": 1024, "m": _MIB, "g": 1024**3}
 # Of the panel, of the engine and of Compose, which would remove the members of a
 # project that it takes for its own.
-_TAKEN = (LABEL, "com.docker", "io.docker", "org.dockerproject")
+_RESERVED_PREFIXES = (LABEL, "com.docker", "io.docker", "org.dockerproject")
 
 
 def memory_bytes(written: str) -> int:
@@ -41,7 +41,7 @@ def memory_bytes(written: str) -> int:
     return parse_size(written) or 0
 
 
-def tidy_memory(written: str) -> str:
+def normalize_memory(written: str) -> str:
     """The same size always written alike: 2048m is 2g."""
     count = memory_bytes(written)
     fitting = (u for u in ("g", "m", "k") if count and count % _UNITS[u] == 0)
@@ -49,14 +49,14 @@ def tidy_memory(written: str) -> str:
     return f"{count // _UNITS[largest]}{largest}" if count else ""
 
 
-def tidy_cpus(written: str) -> str:
+def normalize_cpus(written: str) -> str:
     count = parse_cpus(written)
     return "" if count is None else f"{count:g}"
 
 
 def is_reserved(label: str) -> bool:
     """Whether it would tell the panel, the engine or Compose something untrue."""
-    return label.lower().startswith(tuple(f"{taken}." for taken in _TAKEN))
+    return label.lower().startswith(tuple(f"{taken}." for taken in _RESERVED_PREFIXES))
 
 
 def with_settings(spec: ClusterSpec, changes: ContainerChanges) -> ClusterSpec:
@@ -68,14 +68,14 @@ def with_settings(spec: ClusterSpec, changes: ContainerChanges) -> ClusterSpec:
     return replace(
         spec,
         image=then["image"],
-        memory=tidy_memory(then["memory"]),
-        cpus=tidy_cpus(then["cpus"]),
+        memory=normalize_memory(then["memory"]),
+        cpus=normalize_cpus(then["cpus"]),
         labels={name: value for name, value in labels.items() if value is not None},
     )
 
 
 def request_setting_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     """Of a new cluster, whose database is empty."""
     asked = {name: getattr(request, name) for name in ("memory", "cpus", "labels")}
@@ -86,7 +86,7 @@ def request_setting_problems(
 def setting_problems(
     spec: ClusterSpec,
     changes: ContainerChanges,
-    offers: Mapping[str, HostOffer],
+    offers: Mapping[str, HostCandidate],
     db_size: int,
 ) -> Iterator[Problem]:
     """Of a cluster that exists."""
@@ -95,12 +95,12 @@ def setting_problems(
         changes, named, capabilities=spec.capabilities, db_size=db_size
     )
     if spec.capabilities.images and changes.get("image"):
-        yield from _other_image(str(changes["image"]), spec.version)
+        yield from _new_image_problems(str(changes["image"]), spec.version)
 
 
 def _problems(
     asked: ContainerChanges,
-    hosts: Iterable[HostOffer],
+    hosts: Iterable[HostCandidate],
     *,
     capabilities: HostCapabilities,
     db_size: int,
@@ -124,26 +124,26 @@ def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
         text = say("Write a size such as 512m or 2g.")
         yield _problem("memory", "memory_invalid", text)
         return
-    least = LEAST_MEMORY + db_size // _MIB * _MIB
+    least = MIN_MEMORY + db_size // _MIB * _MIB
     if count < least:
         text = say(
             "Use at least {least} {unit}: etcd needs {base} MB in addition to its "
             "database.",
-            least=in_unit(least, least),
-            unit=unit(least),
-            base=LEAST_MEMORY // _MIB,
+            least=format_in_unit(least, least),
+            unit=get_unit_name(least),
+            base=MIN_MEMORY // _MIB,
         )
         yield _problem("memory", "memory_too_small", text)
 
 
-def _cpu_problems(written: str, hosts: Iterable[HostOffer]) -> Iterator[Problem]:
+def _cpu_problems(written: str, hosts: Iterable[HostCandidate]) -> Iterator[Problem]:
     if (count := parse_cpus(written)) is None:
         text = say("Write a number such as 0.5 or 2.")
         yield _problem("cpus", "cpus_invalid", text)
         return
-    if count < LEAST_CPUS:
+    if count < MIN_CPUS:
         text = say(
-            "With less than {least} CPUs, members miss heartbeats.", least=LEAST_CPUS
+            "With less than {least} CPUs, members miss heartbeats.", least=MIN_CPUS
         )
         yield _problem("cpus", "cpus_too_few", text)
     for host in hosts:
@@ -154,13 +154,13 @@ def _cpu_problems(written: str, hosts: Iterable[HostOffer]) -> Iterator[Problem]
 
 
 def _label_problems(labels: Mapping[str, str | None]) -> Iterator[Problem]:
-    if len(labels) > MOST_LABELS:
-        text = say("At most {most} labels are possible.", most=MOST_LABELS)
+    if len(labels) > MAX_LABELS:
+        text = say("At most {most} labels are possible.", most=MAX_LABELS)
         yield _problem("labels", "labels_too_many", text)
         return
     for key, value in labels.items():
         is_plain = key.isprintable() and not {*key} & {*" =\"'"}
-        if not (0 < len(key) <= _LONGEST_KEY and is_plain):
+        if not (0 < len(key) <= _MAX_KEY_LENGTH and is_plain):
             text = say("“{name}” is not a valid label name.", name=key[:60])
             yield _problem("labels", "label_invalid", text)
         elif is_reserved(key):
@@ -169,16 +169,16 @@ def _label_problems(labels: Mapping[str, str | None]) -> Iterator[Problem]:
                 name=key[:60],
             )
             yield _problem("labels", "label_reserved", text)
-        elif value and not (len(value) <= _LONGEST_VALUE and value.isprintable()):
+        elif value and not (len(value) <= _MAX_VALUE_LENGTH and value.isprintable()):
             text = say(
                 "The value of {name} must be one line of at most {most} characters.",
                 name=key[:60],
-                most=_LONGEST_VALUE,
+                most=_MAX_VALUE_LENGTH,
             )
             yield _problem("labels", "label_invalid", text)
 
 
-def _other_image(image: str, version: str) -> Iterator[Problem]:
+def _new_image_problems(image: str, version: str) -> Iterator[Problem]:
     """It must carry the release that runs: the way to another one is an upgrade."""
     wrong = tuple(image_problems(image, version))
     yield from wrong

@@ -4,19 +4,19 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from clusters.core.errors import Problem
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
 
 
-def with_host(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+def with_default_host(
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> ClusterRequest:
     """The request on its default host; unchanged if it names one or none is usable."""
-    name = "" if request.hosts else best_host(offers.values())
+    name = "" if request.hosts else choose_default_host(offers.values())
     return replace(request, hosts=(name,)) if name else request
 
 
-def best_host(offers: Iterable[HostOffer]) -> str:
+def choose_default_host(offers: Iterable[HostCandidate]) -> str:
     """The name of the host to take; empty when none is usable.
 
     Containers come before processes, and a host that has an image before one that must
@@ -32,7 +32,7 @@ def best_host(offers: Iterable[HostOffer]) -> str:
     return min(ranks)[-1] if ranks else ""
 
 
-def no_host_problems(offers: Mapping[str, HostOffer]) -> Iterator[Problem]:
+def no_host_problems(offers: Mapping[str, HostCandidate]) -> Iterator[Problem]:
     """Why there is no default host: each host with its own reason."""
     if not offers:
         text = say("There are no hosts yet. Add one in the admin site.")

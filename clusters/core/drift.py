@@ -7,27 +7,27 @@ The panel never fixes them by itself: the change may have been intended.
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from clusters.core.belonging import Heard
+from clusters.core.belonging import CheckedReports
 from clusters.core.identity import as_hex
 from clusters.core.observed import (
-    InstanceSeen,
     ListedMember,
     MemberReport,
     ObservedCluster,
+    ObservedInstance,
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 
-RESTARTS_BY_ITSELF = "unless-stopped"
+RESTART_POLICY = "unless-stopped"
 
 # How a member is recognized in a list: by its ID or its peer URLs.
-Mark = int | tuple[str, ...]
+MemberKey = int | tuple[str, ...]
 
 
-def drift(
+def describe_drift(
     spec: ClusterSpec,
     seen: ObservedCluster,
-    heard: Heard,
+    heard: CheckedReports,
     known_id: int,
     next_version: str = "",
 ) -> tuple[Text, ...]:
@@ -42,26 +42,26 @@ def drift(
             found=as_hex(heard.found_id),
             known=as_hex(known_id),
         )
-        return (*_of_hosts(spec, seen), told)
-    listed = _of_list(list_drift(spec, heard, known_id))
-    versions = _of_versions(spec, heard.reports, next_version)
-    return (*_of_hosts(spec, seen), *listed, *versions)
+        return (*_host_drift(spec, seen), told)
+    listed = _describe_membership_drift(find_membership_drift(spec, heard, known_id))
+    versions = _version_drift(spec, heard.reports, next_version)
+    return (*_host_drift(spec, seen), *listed, *versions)
 
 
-def _of_hosts(spec: ClusterSpec, seen: ObservedCluster) -> Iterator[Text]:
+def _host_drift(spec: ClusterSpec, seen: ObservedCluster) -> Iterator[Text]:
     if not spec.capabilities.containers:
         return
     for member in spec.members:
         host = seen.hosts.get(member.host)
         instance = host.instances.get(spec.instance(member)) if host else None
         if instance is not None:
-            yield from _of_container(spec, member, instance)
+            yield from _container_drift(spec, member, instance)
 
 
-def _of_container(
-    spec: ClusterSpec, member: MemberSpec, instance: InstanceSeen
+def _container_drift(
+    spec: ClusterSpec, member: MemberSpec, instance: ObservedInstance
 ) -> Iterator[Text]:
-    if instance.restart_policy != RESTARTS_BY_ITSELF:
+    if instance.restart_policy != RESTART_POLICY:
         yield say(
             "set the restart policy of {name}: it is “{policy}”, so the engine does "
             "not restart it.",
@@ -78,33 +78,35 @@ def _of_container(
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ListDrift:
+class MembershipDrift:
     """Members that somebody has added or removed by hand."""
 
     unknown: tuple[ListedMember, ...] = ()
     missing: tuple[str, ...] = ()
 
 
-def list_drift(spec: ClusterSpec, heard: Heard, known_id: int) -> ListDrift:
+def find_membership_drift(
+    spec: ClusterSpec, heard: CheckedReports, known_id: int
+) -> MembershipDrift:
     """Compare etcd's member list. IDs in a restored cluster cannot be predicted, so its
     members are recognized by their peer URLs."""
     said = [r for r in heard.reports.values() if r.serves and r.members]
     if heard.found_id or not said:
-        return ListDrift()
+        return MembershipDrift()
     by_id = known_id == spec.predicted_cluster_id()
     planned = {
-        _planned(spec, member, by_id=by_id): member.name
+        _planned_key(spec, member, by_id=by_id): member.name
         for member in spec.peers
         if not member.waits_to_join
     }
-    listed = {_listed(member, by_id=by_id): member for member in said[0].members}
-    return ListDrift(
+    listed = {_listed_key(member, by_id=by_id): member for member in said[0].members}
+    return MembershipDrift(
         unknown=tuple(m for mark, m in listed.items() if mark not in planned),
         missing=tuple(name for mark, name in planned.items() if mark not in listed),
     )
 
 
-def _of_list(found: ListDrift) -> Iterator[Text]:
+def _describe_membership_drift(found: MembershipDrift) -> Iterator[Text]:
     for stranger in found.unknown:
         yield say(
             "remove {name} ({id}) from etcd's member list: it is not in the cluster's "
@@ -116,15 +118,15 @@ def _of_list(found: ListDrift) -> Iterator[Text]:
         yield say("add {name}: it is missing from etcd's member list.", name=name)
 
 
-def _planned(spec: ClusterSpec, member: MemberSpec, *, by_id: bool) -> Mark:
+def _planned_key(spec: ClusterSpec, member: MemberSpec, *, by_id: bool) -> MemberKey:
     return spec.member_id(member) if by_id else (spec.peer_url(member),)
 
 
-def _listed(member: ListedMember, *, by_id: bool) -> Mark:
+def _listed_key(member: ListedMember, *, by_id: bool) -> MemberKey:
     return member.id if by_id else member.peer_urls
 
 
-def _of_versions(
+def _version_drift(
     spec: ClusterSpec, reports: Mapping[str, MemberReport], next_version: str
 ) -> Iterator[Text]:
     for member in spec.voters:

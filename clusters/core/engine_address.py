@@ -19,10 +19,10 @@ TLS_VARIABLES = ("DOCKER_CERT_PATH", "DOCKER_TLS_VERIFY", "DOCKER_TLS")
 # The client wants two slashes at least; hosts are stored with one, too.
 _SOCKET = re.compile(r"unix:/+", re.IGNORECASE)
 # Linux takes no longer one for a socket.
-_LONGEST_PATH = 107
+_MAX_PATH_LENGTH = 107
 _HOST = re.compile(r"[\w.-]+|[\da-f:.]+(?:%[\w.-]+)?")
 # What people write in place of an address, and how it begins when it is one.
-_MEANT = (
+_CORRECTIONS = (
     (re.compile(r"(?=/)"), UNIX),
     (re.compile(r"(?:https?|tcp):/{0,2}(?!/)"), "tcp://"),
     (re.compile(r"ssh:/*|(?=[^/]+@)"), "ssh://"),
@@ -36,7 +36,7 @@ def engine_url(written: str) -> str:
         raise _invalid(host)
     if socket := _SOCKET.match(host):
         path = host[socket.end() :] or DEFAULT_SOCKET.lstrip("/")
-        if len(f"/{path}".encode()) > _LONGEST_PATH:
+        if len(f"/{path}".encode()) > _MAX_PATH_LENGTH:
             raise _too_long()
         return f"{UNIX}/{path}"
     parts = _split(host)
@@ -45,7 +45,7 @@ def engine_url(written: str) -> str:
     return f"tcp://{_host_and_port(parts)}{parts.path.rstrip('/')}"
 
 
-def is_of_this_machine(url: str) -> bool:
+def is_local_url(url: str) -> bool:
     """Whether nobody else can listen in on the way to an address over tcp."""
     host = urlsplit(url).hostname or ""
     if host == "localhost":
@@ -87,7 +87,7 @@ def _host_and_port(parts: SplitResult) -> str:
 
 def _invalid(host: str) -> BackendError:
     advice = say("Use unix:///PATH, tcp://HOST:PORT or ssh://USER@HOST.")
-    meant = _meant(host)
+    meant = _suggest_address(host)
     if meant != host:
         advice = say("Write it as {address}.", address=quote(meant, 100))
     return BackendError(
@@ -97,9 +97,9 @@ def _invalid(host: str) -> BackendError:
     )
 
 
-def _meant(host: str) -> str:
+def _suggest_address(host: str) -> str:
     """The address that is probably meant; what was written when none is."""
-    for wrong, begins in _MEANT:
+    for wrong, begins in _CORRECTIONS:
         if found := wrong.match(host):
             return f"{begins}{host[found.end() :]}"
     return host
@@ -109,7 +109,7 @@ def _too_long() -> BackendError:
     return BackendError(
         say(
             "The path of a socket can have at most {limit} characters.",
-            limit=_LONGEST_PATH,
+            limit=_MAX_PATH_LENGTH,
         ),
         code="docker_address_invalid",
         advice=say("Create a symbolic link with a shorter path, and use that path."),

@@ -70,7 +70,7 @@ def restore_flags(spec: ClusterSpec, member: MemberSpec, bump: int) -> tuple[str
     )
 
 
-def moved_flags(flags: Iterable[str], then: str, now: str) -> tuple[str, ...]:
+def relocate_flag_paths(flags: Iterable[str], then: str, now: str) -> tuple[str, ...]:
     """The same flags when the folder that some of them name paths in has moved."""
     paths = re.compile(rf"(--[\w-]+=){re.escape(then)}(?=/)") if then else None
     return tuple(
@@ -99,7 +99,7 @@ def _store_flags(spec: ClusterSpec) -> tuple[str, ...]:
 
 def _option_flags(spec: ClusterSpec) -> tuple[str, ...]:
     flags = [
-        f"{OPTIONS[name].flag}={_written(value)}"
+        f"{OPTIONS[name].flag}={_format_value(value)}"
         for name, value in sorted(spec.options.items())
     ]
     version = Version.parse(spec.version)
@@ -108,5 +108,5 @@ def _option_flags(spec: ClusterSpec) -> tuple[str, ...]:
     return tuple(flags)
 
 
-def _written(value: str | int | bool) -> str:  # noqa: FBT001 (the value of a flag)
+def _format_value(value: str | int | bool) -> str:  # noqa: FBT001 (the value of a flag)
     return str(value).lower() if isinstance(value, bool) else str(value)

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 
 from clusters.core.identity import as_hex
-from clusters.core.observed import InstanceSeen, MemberReport, RunState
+from clusters.core.observed import MemberReport, ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say, say_count
@@ -41,7 +41,7 @@ class ClusterState(StrEnum):
     UNKNOWN = "unknown"
 
 
-def formation(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> Outcome:
+def check_formation(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> Outcome:
     """Whether a new cluster has formed as requested.
 
     Every member must answer a linearizable read, have the predicted IDs, and list
@@ -57,7 +57,9 @@ def formation(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> Outcome
             ),
             evidence=tuple(strangers),
         )
-    waiting = [m.name for m in spec.voters if not _complete(spec, reports.get(m.name))]
+    waiting = [
+        m.name for m in spec.voters if not _is_fully_joined(spec, reports.get(m.name))
+    ]
     count = spec.size - len(waiting)
     all_serve = all(m.name in reports and reports[m.name].serves for m in spec.voters)
     if waiting:
@@ -71,10 +73,10 @@ def formation(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> Outcome
             retry_in=LAST_POLL_SECONDS if all_serve else POLL_SECONDS,
             progress={"current": count, "total": spec.size},
         )
-    return Done(message=strength(spec.size, spec.size))
+    return Done(message=describe_fault_tolerance(spec.size, spec.size))
 
 
-def _complete(spec: ClusterSpec, report: MemberReport | None) -> bool:
+def _is_fully_joined(spec: ClusterSpec, report: MemberReport | None) -> bool:
     if report is None or not report.serves:
         return False
     listed = {m.id for m in report.members if m.name}
@@ -90,16 +92,18 @@ def _mismatches(
         if report is None or not report.reachable or not report.member_id:
             continue
         found.append(
-            _differs(member.name, spec.predicted_member_id(member), report.member_id)
+            _id_mismatch(
+                member.name, spec.predicted_member_id(member), report.member_id
+            )
         )
         if report.cluster_id:
             found.append(
-                _differs(spec.name, spec.predicted_cluster_id(), report.cluster_id)
+                _id_mismatch(spec.name, spec.predicted_cluster_id(), report.cluster_id)
             )
     return found
 
 
-def _differs(name: str, predicted: int, real: int) -> Text | None:
+def _id_mismatch(name: str, predicted: int, real: int) -> Text | None:
     if predicted == real:
         return None
     return say(
@@ -111,7 +115,7 @@ def _differs(name: str, predicted: int, real: int) -> Text | None:
 
 
 def member_status(
-    instance: InstanceSeen | None, *, has_data: bool, report: MemberReport | None
+    instance: ObservedInstance | None, *, has_data: bool, report: MemberReport | None
 ) -> MemberStatus:
     """The status of one member, from what its host and the member itself report."""
     if report is not None and report.reachable:
@@ -126,7 +130,7 @@ def member_status(
     return MemberStatus.UNREACHABLE if is_running else MemberStatus.UNSTARTED
 
 
-def strength(serving: int, size: int) -> Text:
+def describe_fault_tolerance(serving: int, size: int) -> Text:
     """How many members serve, and how many more may fail."""
     if serving == size == 1:
         return say("The only member is healthy; the cluster tolerates no failure.")

@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Mapping
 
 from clusters.core.errors import Problem
-from clusters.core.request import HostOffer
+from clusters.core.request import HostCandidate
 from clusters.core.text import say
 
-BEYOND = "published_beyond_loopback"
+PUBLISHED_BEYOND_LOOPBACK = "published_beyond_loopback"
 
 
-def unknown_host(name: str, offers: Mapping[str, HostOffer]) -> Problem:
+def unknown_host_problem(name: str, offers: Mapping[str, HostCandidate]) -> Problem:
     text = say(
         "There is no host named {name}. Choose from: {names}.",
         name=name[:60],
@@ -18,14 +18,14 @@ def unknown_host(name: str, offers: Mapping[str, HostOffer]) -> Problem:
     return Problem(field="hosts", code="host_unknown", text=text)
 
 
-def mixed_hosts() -> Problem:
+def mixed_hosts_problem() -> Problem:
     text = say(
         "A cluster cannot combine processes and containers. Choose hosts of one kind."
     )
     return Problem(field="hosts", code="hosts_mixed", text=text)
 
 
-def unusable_host(offer: HostOffer) -> Iterator[Problem]:
+def unusable_host_problems(offer: HostCandidate) -> Iterator[Problem]:
     """Nothing for one that can be used, or that nobody has looked at yet."""
     if offer.facts is None or offer.facts.usable:
         return
@@ -38,7 +38,7 @@ def unusable_host(offer: HostOffer) -> Iterator[Problem]:
     yield Problem(field="hosts", code=offer.facts.code or "host_unusable", text=text)
 
 
-def published_beyond(address: str, field: str) -> Problem:
+def exposed_address_problem(address: str, field: str) -> Problem:
     """Of ports that others than this machine can reach."""
     text = say(
         "Anyone who can reach {address} can read and write every key: there is no "
@@ -46,4 +46,6 @@ def published_beyond(address: str, field: str) -> Problem:
         "“published_beyond_loopback”.",
         address=address,
     )
-    return Problem(field=field, code=BEYOND, text=text, can_accept=True)
+    return Problem(
+        field=field, code=PUBLISHED_BEYOND_LOOPBACK, text=text, can_accept=True
+    )

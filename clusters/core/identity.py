@@ -27,6 +27,6 @@ def as_hex(identity: int) -> str:
     return format(identity, "x")
 
 
-def known_id(identity: int) -> str:
+def as_hex_or_empty(identity: int) -> str:
     """The same; empty while it depends on a token that is not made yet."""
     return as_hex(identity) if identity else ""

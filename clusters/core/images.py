@@ -20,14 +20,18 @@ _REFERENCE = re.compile(
     re.ASCII,
 )
 # Of the path alone: the host, the tag and the digest come on top.
-_LONGEST_PATH = 255
-_LONGEST = 1000
+_MAX_PATH_LENGTH = 255
+_MAX_REFERENCE_LENGTH = 1000
 
 
 def split_reference(reference: str) -> tuple[str, str, str] | None:
     """(name, tag, digest) of an image reference, or None when it is not one."""
-    found = _REFERENCE.fullmatch(reference) if len(reference) <= _LONGEST else None
-    if found is None or len(found["path"]) > _LONGEST_PATH:
+    found = (
+        _REFERENCE.fullmatch(reference)
+        if len(reference) <= _MAX_REFERENCE_LENGTH
+        else None
+    )
+    if found is None or len(found["path"]) > _MAX_PATH_LENGTH:
         return None
     return found["name"], found["tag"] or "", found["digest"] or ""
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from clusters.core.option_values import read_value
+from clusters.core.option_values import parse_flag_value
 from clusters.core.options import OPTIONS
 
 
@@ -33,7 +33,7 @@ class InstanceConfig:
         """The etcd options among its flags."""
         values = dict(flag.partition("=")[::2] for flag in self.flags)
         return {
-            name: read_value(option, values[option.flag])
+            name: parse_flag_value(option, values[option.flag])
             for name, option in OPTIONS.items()
             if option.flag in values
         }

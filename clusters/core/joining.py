@@ -12,7 +12,7 @@ DEFAULT = "default"
 _OTHER_KEY = "etcd-cluster"
 
 
-def joining(
+def join_network_snippet(
     network: str, apps: Mapping[str, Sequence[str]], taken: Collection[str] = ()
 ) -> dict[str, Any]:
     """Join the cluster's network.
@@ -31,7 +31,7 @@ def joining(
     }
 
 
-def sharing(apps: Collection[str]) -> dict[str, Any]:
+def host_network_snippet(apps: Collection[str]) -> dict[str, Any]:
     """Have the network of their machine."""
     return {"services": {app: {"network_mode": "host"} for app in apps}}
 

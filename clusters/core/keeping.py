@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 
-from clusters.core.snapshots import Reason
+from clusters.core.snapshots import SnapshotReason
 
 _HOUR = 3600
 _DAY = 24 * _HOUR
@@ -17,11 +17,15 @@ _THURSDAY = 3 * _DAY
 # Seven days are promised from the end of the change; the snapshot precedes its start.
 SAFETY_SECONDS = 8 * _DAY
 KEY_DROP_SECONDS = 30 * _DAY
-_SAFETY = (Reason.BEFORE_CHANGE, Reason.BEFORE_RESTORE, Reason.RECOVERY)
+_SAFETY = (
+    SnapshotReason.BEFORE_CHANGE,
+    SnapshotReason.BEFORE_RESTORE,
+    SnapshotReason.RECOVERY,
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Rule:
+class RetentionRule:
     """How many hours, days and weeks are covered by a snapshot each."""
 
     hourly: int = 24
@@ -35,12 +39,12 @@ class Rule:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Taken:
+class RetentionEntry:
     """One snapshot of a cluster; `size` is what it occupies on the panel's disk."""
 
     key: str
     at: float
-    reason: Reason = Reason.MANUAL
+    reason: SnapshotReason = SnapshotReason.MANUAL
     size: int = 0
     keys: int = 0
     keys_dropped_at: float = 0
@@ -49,7 +53,7 @@ class Taken:
     in_use: bool = False
 
 
-def key_drops(taken: Collection[Taken]) -> dict[str, float]:
+def key_drops(taken: Collection[RetentionEntry]) -> dict[str, float]:
     """Snapshots whose successor lost a third of the keys or more, and when that was."""
     found = {
         older.key: newer.at
@@ -59,7 +63,9 @@ def key_drops(taken: Collection[Taken]) -> dict[str, float]:
     return found | {o.key: o.keys_dropped_at for o in taken if o.keys_dropped_at}
 
 
-def dropped(taken: Collection[Taken], rule: Rule, now: float) -> tuple[Taken, ...]:
+def select_expired(
+    taken: Collection[RetentionEntry], rule: RetentionRule, now: float
+) -> tuple[RetentionEntry, ...]:
     """The snapshots of one cluster that have expired, oldest first."""
     kept = _protected(taken)
     for seconds, count in rule.periods:
@@ -72,8 +78,8 @@ def dropped(taken: Collection[Taken], rule: Rule, now: float) -> tuple[Taken, ..
     )
 
 
-def expiry(
-    taken: Collection[Taken], rule: Rule, hours: int, now: float
+def predict_expiry(
+    taken: Collection[RetentionEntry], rule: RetentionRule, hours: int, now: float
 ) -> dict[str, float]:
     """When snapshots expire if one is taken every `hours`; permanent ones are left out.
 
@@ -98,7 +104,9 @@ def expiry(
     return times
 
 
-def expendable(taken: Collection[Taken], now: float) -> list[Taken]:
+def select_expendable(
+    taken: Collection[RetentionEntry], now: float
+) -> list[RetentionEntry]:
     """The snapshots of one cluster that the disk cap may delete, oldest first.
 
     Of those before a drop in keys it spares the latest and the fullest, so a cluster
@@ -115,12 +123,12 @@ def expendable(taken: Collection[Taken], now: float) -> list[Taken]:
     return [o for o in reversed(_scheduled(taken)) if o.size and o.key not in kept]
 
 
-def surplus(
-    clusters: Mapping[str, Collection[Taken]],
+def select_over_cap(
+    clusters: Mapping[str, Collection[RetentionEntry]],
     most: int,
     now: float,
     exempt: Collection[str] = (),
-) -> tuple[Taken, ...]:
+) -> tuple[RetentionEntry, ...]:
     """What the cap of `most` bytes deletes: always the oldest of the largest user.
 
     If the cap cannot be met anyway, clusters within an equal share of it lose nothing.
@@ -129,7 +137,9 @@ def surplus(
     excess = sum(used.values()) - most
     if excess <= 0:
         return ()
-    queues = {c: expendable(clusters[c], now) for c in clusters if c not in exempt}
+    queues = {
+        c: select_expendable(clusters[c], now) for c in clusters if c not in exempt
+    }
     is_reachable = sum(map(total_size, queues.values())) >= excess
     share = 0 if is_reachable else most // len(used)
     going = []
@@ -143,11 +153,11 @@ def surplus(
     return tuple(going)
 
 
-def total_size(taken: Iterable[Taken]) -> int:
+def total_size(taken: Iterable[RetentionEntry]) -> int:
     return sum(one.size for one in taken)
 
 
-def _protected(taken: Collection[Taken]) -> set[str]:
+def _protected(taken: Collection[RetentionEntry]) -> set[str]:
     """What neither retention nor the cap deletes, whatever its age."""
     ordered = _newest_first(taken)
     proven = [one for one in ordered if one.verified]
@@ -155,7 +165,7 @@ def _protected(taken: Collection[Taken]) -> set[str]:
     return {o.key for o in (*ordered[:1], *_scheduled(taken)[:1], *proven[:1], *held)}
 
 
-def _earliest_expiry(taken: Collection[Taken]) -> dict[str, float]:
+def _earliest_expiry(taken: Collection[RetentionEntry]) -> dict[str, float]:
     """For each snapshot that can expire, the time before which it does not."""
     drops = key_drops(taken)
     return {
@@ -164,23 +174,23 @@ def _earliest_expiry(taken: Collection[Taken]) -> dict[str, float]:
             drops[one.key] + KEY_DROP_SECONDS if one.key in drops else 0,
         )
         for one in taken
-        if one.reason in (Reason.SCHEDULED, *_SAFETY) and not one.pinned
+        if one.reason in (SnapshotReason.SCHEDULED, *_SAFETY) and not one.pinned
     }
 
 
-def _newest_first(taken: Iterable[Taken]) -> list[Taken]:
+def _newest_first(taken: Iterable[RetentionEntry]) -> list[RetentionEntry]:
     return sorted(taken, key=lambda one: (one.at, one.key), reverse=True)
 
 
-def _scheduled(taken: Iterable[Taken]) -> list[Taken]:
-    return _newest_first(one for one in taken if one.reason == Reason.SCHEDULED)
+def _scheduled(taken: Iterable[RetentionEntry]) -> list[RetentionEntry]:
+    return _newest_first(one for one in taken if one.reason == SnapshotReason.SCHEDULED)
 
 
 def _period(at: float, seconds: int) -> int:
     return int(at + _THURSDAY) // seconds
 
 
-def _newest_per_period(taken: Collection[Taken], seconds: int) -> list[str]:
+def _newest_per_period(taken: Collection[RetentionEntry], seconds: int) -> list[str]:
     periods: dict[int, str] = {}
     for one in _scheduled(taken):
         periods.setdefault(_period(one.at, seconds), one.key)

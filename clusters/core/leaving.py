@@ -9,7 +9,7 @@ used as the cluster token.
 from dataclasses import replace
 
 from clusters.core.container import DATA_DIR, ETCD, Container, network_aliases
-from clusters.core.drift import RESTARTS_BY_ITSELF
+from clusters.core.drift import RESTART_POLICY
 from clusters.core.flags import member_flags
 from clusters.core.images import full_reference
 from clusters.core.spec import (
@@ -43,7 +43,9 @@ def static_bootstrap(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     )
 
 
-def exported(spec: ClusterSpec, member: MemberSpec, repository: str = "") -> Container:
+def build_standalone_container(
+    spec: ClusterSpec, member: MemberSpec, repository: str = ""
+) -> Container:
     """The container of a member that the panel does not look after.
 
     That of a process shares the network of its host, where it is reached as before.
@@ -56,7 +58,7 @@ def exported(spec: ClusterSpec, member: MemberSpec, repository: str = "") -> Con
         ),
         command=(ETCD, *command),
         volume=spec.volume(member),
-        restart=RESTARTS_BY_ITSELF,
+        restart=RESTART_POLICY,
     )
     if not spec.capabilities.networks:
         return alone
@@ -65,7 +67,7 @@ def exported(spec: ClusterSpec, member: MemberSpec, repository: str = "") -> Con
         hostname=member.name,
         network=spec.network_name,
         aliases=network_aliases(spec, member),
-        address=member.address if _has_zone_of_others(spec) else "",
+        address=member.address if _has_external_zone(spec) else "",
         bind_address=spec.bind_address,
         published={CLIENT_PORT: member.client_port, PEER_PORT: member.peer_port},
         # The panel's own name server goes with the panel, and nothing needs it.
@@ -77,9 +79,9 @@ def exported(spec: ClusterSpec, member: MemberSpec, repository: str = "") -> Con
 
 def network_subnet(spec: ClusterSpec) -> str:
     """The subnet in which members have addresses that somebody's zone names."""
-    return spec.ticket.subnet if _has_zone_of_others(spec) else ""
+    return spec.ticket.subnet if _has_external_zone(spec) else ""
 
 
-def _has_zone_of_others(spec: ClusterSpec) -> bool:
+def _has_external_zone(spec: ClusterSpec) -> bool:
     """Such a zone goes on naming the members after they have left."""
     return bool(spec.ticket.domain) and not spec.has_own_dns

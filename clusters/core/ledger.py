@@ -10,8 +10,8 @@ from clusters.core.topology import failures_left, quorum
 
 # etcd adds nobody for so long after the start of a voter.
 _SETTLING_SECONDS = 5
-_COPIED_IN_A_SECOND = 50 * 1024**2
-_SECONDS = {
+_COPY_BYTES_PER_SECOND = 50 * 1024**2
+_STEP_SECONDS = {
     StepKind.START_MEMBER: 2,
     StepKind.STOP_MEMBER: 1,
     StepKind.LEAVE_CLUSTER: 1,
@@ -19,7 +19,7 @@ _SECONDS = {
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Reserve:
+class QuorumState:
     """So many voters, of which `needed` must serve; `survives` more may fail.
 
     `on_one_host` voters at most fail together with their host.
@@ -33,15 +33,15 @@ class Reserve:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Ledger:
+class FaultTolerance:
     """The three moments that matter to whoever presses the button."""
 
-    now: Reserve
-    during: Reserve
-    after: Reserve
+    now: QuorumState
+    during: QuorumState
+    after: QuorumState
 
     @property
-    def moments(self) -> tuple[Reserve, ...]:
+    def moments(self) -> tuple[QuorumState, ...]:
         return self.now, self.during, self.after
 
     @property
@@ -49,34 +49,36 @@ class Ledger:
         return self.during.has_quorum and self.after.has_quorum
 
 
-def ledger(
+def compute_fault_tolerance(
     now: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
-) -> Ledger:
+) -> FaultTolerance:
     """Of a plan that leads from one definition to another; `serving` are the names of
     the members that serve now. The worst moment on the way stands for all of them."""
-    first, *others = _moments(now, target, serving, plan)
+    first, *others = _quorum_states(now, target, serving, plan)
     between = others[:-1] or others or [first]
     worst = min(reversed(between), key=lambda each: (each.has_quorum, each.survives))
-    return Ledger(now=first, during=worst, after=others[-1] if others else first)
+    return FaultTolerance(
+        now=first, during=worst, after=others[-1] if others else first
+    )
 
 
-def seconds_of(plan: Plan, db_size: int) -> int:
+def estimate_seconds(plan: Plan, db_size: int) -> int:
     """About how long a change takes, once its images are there."""
     joins = sum(step.kind == StepKind.JOIN_CLUSTER for step in plan)
     moved = joins + sum(step.kind == StepKind.DEFRAGMENT for step in plan)
-    copies = moved * db_size // _COPIED_IN_A_SECOND
+    copies = moved * db_size // _COPY_BYTES_PER_SECOND
     settling = max(joins - 1, 0) * _SETTLING_SECONDS
-    return copies + settling + sum(_SECONDS.get(step.kind, 0) for step in plan)
+    return copies + settling + sum(_STEP_SECONDS.get(step.kind, 0) for step in plan)
 
 
-def _moments(
+def _quorum_states(
     now: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
-) -> Iterator[Reserve]:
+) -> Iterator[QuorumState]:
     """The state at the start, and after each step that changes it."""
     hosts = {member.name: member.host for member in (*now.members, *target.members)}
     voters = {m.name for m in now.peers if m.counts and not m.waits_to_join}
     alive = voters.intersection(serving)
-    last = _reserve(voters, alive, hosts)
+    last = _quorum_state(voters, alive, hosts)
     yield last
     for step in plan:
         match step.kind:
@@ -92,17 +94,17 @@ def _moments(
                 alive |= voters.intersection([step.target])
             case _:
                 continue
-        found = _reserve(voters, alive, hosts)
+        found = _quorum_state(voters, alive, hosts)
         if found != last:
             last = found
             yield last
 
 
-def _reserve(
+def _quorum_state(
     voters: Collection[str], alive: Collection[str], hosts: dict[str, str]
-) -> Reserve:
+) -> QuorumState:
     together = Counter(hosts[name] for name in voters)
-    return Reserve(
+    return QuorumState(
         voters=len(voters),
         needed=quorum(len(voters)),
         survives=failures_left(len(voters), len(alive)),

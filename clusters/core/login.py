@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Login:
+class EtcdLogin:
     """A user of etcd itself; the password is never printed."""
 
     user: str

@@ -2,27 +2,27 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.concern import Code, Concern
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.observed import MemberReport
 from clusters.core.text import Text, say
 
 
-def login_concerns(
+def find_auth_issues(
     reports: Mapping[str, MemberReport], *, has_login: bool, is_lost: bool
-) -> Iterator[Concern]:
+) -> Iterator[HealthIssue]:
     """One, if authentication is on. `is_lost`: the panel has a login that it cannot
     read any more. One that was not answered in time is not refused."""
     asked = [said for said in reports.values() if said.serves and said.wants_login]
     is_refused = any(said.is_login_refused for said in asked)
     if asked and has_login and not is_refused:
         what = say("Authentication is enabled, and the panel has etcd credentials.")
-        yield Concern(code=Code.LOGGED_IN, what=what, is_threat=False)
+        yield HealthIssue(code=IssueCode.LOGGED_IN, what=what, is_threat=False)
     elif asked:
-        what, do = _shut_out(is_refused=is_refused, is_lost=is_lost)
-        yield Concern(code=Code.AUTH_ON, what=what, do=do, is_threat=False)
+        what, do = _no_access_messages(is_refused=is_refused, is_lost=is_lost)
+        yield HealthIssue(code=IssueCode.AUTH_ON, what=what, do=do, is_threat=False)
 
 
-def _shut_out(*, is_refused: bool, is_lost: bool) -> tuple[Text, Text]:
+def _no_access_messages(*, is_refused: bool, is_lost: bool) -> tuple[Text, Text]:
     if is_refused:
         return say(
             "Authentication is enabled, and etcd rejects the panel's credentials. The "

@@ -3,24 +3,26 @@
 from enum import StrEnum
 
 from clusters.core.health import MemberStatus
-from clusters.core.observed import ObservedCluster, VolumeSeen
+from clusters.core.observed import ObservedCluster, ObservedVolume
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 from clusters.core.topology import quorum
 
 CODE = "member_lost"
-GOING = "data_removed"
-UNREADABLE = "data_unreadable"
+DATA_REMOVED = "data_removed"
+DATA_UNREADABLE = "data_unreadable"
 # Causes by which a member's data is as good as gone.
-NO_USE = frozenset({"data_damaged", "already_bootstrapped", "member_was_removed"})
+DATA_LOSS_CAUSES = frozenset(
+    {"data_damaged", "already_bootstrapped", "member_was_removed"}
+)
 # The panel never starts a member without its data.
-REPLACE = say(
+REPLACE_ADVICE = say(
     "Replace the member: a new one copies the data from the others. If no other "
     "member serves, recover the cluster."
 )
 
 
-class Cure(StrEnum):
+class DataLossRemedy(StrEnum):
     """What helps a cluster in which members have lost their data."""
 
     REPLACE = "replace"
@@ -30,12 +32,12 @@ class Cure(StrEnum):
 
 def is_lost(status: str, cause: str) -> bool:
     """Only a copy of the others' data brings such a member back."""
-    return status == MemberStatus.LOST or cause in NO_USE
+    return status == MemberStatus.LOST or cause in DATA_LOSS_CAUSES
 
 
-def volume_of(
+def find_data_volume(
     spec: ClusterSpec, member: MemberSpec, seen: ObservedCluster
-) -> VolumeSeen | None:
+) -> ObservedVolume | None:
     """The volume with a member's data; None when the data is gone.
 
     Data that cannot be read at the moment counts as present.
@@ -52,7 +54,7 @@ def volume_of(
     return volume if is_ours and not is_empty else None
 
 
-def why_lost(spec: ClusterSpec, member: MemberSpec) -> Text:
+def describe_lost_data(spec: ClusterSpec, member: MemberSpec) -> Text:
     """A member must not restart empty: it may have voted, and would break its promise.
 
     See https://etcd.io/docs/v3.6/op-guide/failures/
@@ -70,21 +72,25 @@ def why_lost(spec: ClusterSpec, member: MemberSpec) -> Text:
     )
 
 
-def cure_for(*, voters: int, serving: int, lost: int) -> Cure:
+def choose_data_loss_remedy(*, voters: int, serving: int, lost: int) -> DataLossRemedy:
     """The one decision behind the banner, the list, the member table and the button."""
     if voters > 1 and serving >= quorum(voters - 1):
-        return Cure.REPLACE
-    return Cure.RECOVER if voters - lost < quorum(voters) else Cure.START_OTHERS
+        return DataLossRemedy.REPLACE
+    return (
+        DataLossRemedy.RECOVER
+        if voters - lost < quorum(voters)
+        else DataLossRemedy.START_OTHERS
+    )
 
 
-def advice_for(cure: Cure, names: str) -> Text:
+def data_loss_advice(cure: DataLossRemedy, names: str) -> Text:
     """`names` are the members that have lost their data."""
-    if cure == Cure.REPLACE:
+    if cure == DataLossRemedy.REPLACE:
         return say(
             "Replace {names}: a new member copies the data from the others.",
             names=names,
         )
-    if cure == Cure.START_OTHERS:
+    if cure == DataLossRemedy.START_OTHERS:
         return say(
             "Restart the other members first, then replace {names}.", names=names
         )
@@ -94,7 +100,7 @@ def advice_for(cure: Cure, names: str) -> Text:
     )
 
 
-def starts(hands_off: bool) -> Text:  # noqa: FBT001 (what a cluster says of itself)
+def describe_next_start(hands_off: bool) -> Text:  # noqa: FBT001 (what a cluster says of itself)
     """What the panel does once the data is there again."""
     if hands_off:
         return say(
@@ -104,7 +110,7 @@ def starts(hands_off: bool) -> Text:  # noqa: FBT001 (what a cluster says of its
     return say("The panel then starts the member.")
 
 
-def going(spec: ClusterSpec, member: MemberSpec) -> Text:
+def describe_removed_data(spec: ClusterSpec, member: MemberSpec) -> Text:
     """For a running member without its data: etcd continues on the files that it has
     open."""
     return say(
@@ -115,7 +121,7 @@ def going(spec: ClusterSpec, member: MemberSpec) -> Text:
     )
 
 
-def save_now(spec: ClusterSpec, member: MemberSpec) -> Text:
+def save_snapshot_advice(spec: ClusterSpec, member: MemberSpec) -> Text:
     return say(
         "Save a snapshot while it runs ({command}), and do not restart it.",
         command=f"etcdctl --endpoints={spec.endpoint(member)} snapshot save backup.db",

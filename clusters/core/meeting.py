@@ -25,7 +25,7 @@ class DnsKind(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Ticket:
+class DiscoveryConfig:
     """The discovery settings of the members: for one cluster and one attempt.
 
     Which fields are set depends on the mode. `url` is the whole discovery URL of v2 and
@@ -60,7 +60,7 @@ class Ticket:
         return cls(**{**stored, **lists})
 
 
-NO_TICKET = Ticket()
+NO_DISCOVERY_CONFIG = DiscoveryConfig()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -73,7 +73,7 @@ class Registration:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class TokenSeen:
+class ObservedToken:
     """A token as its store shows it, in the order of registration.
 
     `size` is the text of its size key as it is, None when there is none; "0" and "abc"
@@ -89,7 +89,7 @@ class TokenSeen:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class StoreSeen:
+class ObservedStore:
     """What a discovery store said of itself. `clock_ahead` is in seconds."""
 
     version: str = ""
@@ -117,7 +117,7 @@ class StoreAccess:
         return {name: text for name, text in texts.items() if text}
 
 
-OPEN_ACCESS = StoreAccess()
+ANONYMOUS_ACCESS = StoreAccess()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

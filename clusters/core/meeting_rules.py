@@ -10,20 +10,24 @@ from dataclasses import asdict
 from clusters.core.addresses import (
     is_loopback,
     origin_of,
-    read_url,
+    parse_url,
     same_origin,
     url_problem,
 )
-from clusters.core.compatibility import misfit, proxy_misfit, store_misfit
+from clusters.core.compatibility import (
+    check_mode_support,
+    check_proxy_support,
+    check_store_support,
+)
 from clusters.core.errors import Problem
 from clusters.core.meeting import StoreProtocol
 from clusters.core.releases import Version
-from clusters.core.request import ClusterRequest, HostOffer, Places
+from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
 from clusters.core.spec import BootstrapMode
 from clusters.core.srv_rules import srv_problems
 from clusters.core.text import Text, say
-from clusters.core.ticketing import member_address, store_of
-from clusters.core.topology import BLOCK_MEMBERS, LARGEST_SIZE
+from clusters.core.ticketing import select_store, store_url_for_members
+from clusters.core.topology import BLOCK_MEMBERS, MAX_SIZE
 
 _TOKEN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 _V2_PATH = re.compile(r"/v2/keys(/[A-Za-z0-9_.-]+)+")
@@ -40,16 +44,18 @@ FIELDS: dict[BootstrapMode, frozenset[str]] = {
 }
 
 
-def meeting_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer], places: Places
+def discovery_problems(
+    request: ClusterRequest,
+    offers: Mapping[str, HostCandidate],
+    places: DiscoveryResources,
 ) -> Iterator[Problem]:
     """Everything wrong with how the members are to meet."""
     mode = BootstrapMode(request.bootstrap)
-    yield from _stray_fields(request, mode)
-    yield from _extra_problems(request)
+    yield from _unused_field_problems(request, mode)
+    yield from _extra_member_problems(request)
     version = Version.parse(request.version)
     if version is not None:
-        yield from version_misfits(request, version)
+        yield from version_compatibility_problems(request, version)
     chosen = [offers[name] for name in request.hosts if name in offers]
     if not chosen:
         return
@@ -68,40 +74,44 @@ def meeting_problems(
             yield from srv_problems(request, chosen)
 
 
-def version_misfits(request: ClusterRequest, version: Version) -> Iterator[Problem]:
+def version_compatibility_problems(
+    request: ClusterRequest, version: Version
+) -> Iterator[Problem]:
     """Why a release does not fit the mode, the proxies or the store asked for."""
     if request.bootstrap not in set(BootstrapMode):
         return  # which is refused as such
     mode = BootstrapMode(request.bootstrap)
-    if found := misfit(mode, version):
+    if found := check_mode_support(mode, version):
         yield _problem("bootstrap", found.code, found.text)
-    if request.extra_members > 0 and (found := proxy_misfit(mode, version)):
+    if request.extra_members > 0 and (found := check_proxy_support(mode, version)):
         yield _problem("extra_members", found.code, found.text)
     if request.serves and (
-        found := store_misfit(StoreProtocol(request.serves), version)
+        found := check_store_support(StoreProtocol(request.serves), version)
     ):
         yield _problem("version", found.code, found.text)
 
 
-def fits(request: ClusterRequest, version: Version) -> bool:
+def is_compatible_version(request: ClusterRequest, version: Version) -> bool:
     """Whether members of a release can do what the request asks."""
-    return not any(True for _ in version_misfits(request, version))
+    return not any(True for _ in version_compatibility_problems(request, version))
 
 
 def _problem(field: str, code: str, text: Text) -> Problem:
     return Problem(field=field, code=code, text=text)
 
 
-def _stray_fields(request: ClusterRequest, mode: BootstrapMode) -> Iterator[Problem]:
+def _unused_field_problems(
+    request: ClusterRequest, mode: BootstrapMode
+) -> Iterator[Problem]:
     given = {name for name, value in asdict(request.discovery).items() if value}
     for name in sorted(given - FIELDS[mode]):
         text = say("This setting does not apply to the mode {mode}.", mode=mode.value)
         yield _problem(f"discovery.{name}", "discovery_field_unused", text)
 
 
-def _extra_problems(request: ClusterRequest) -> Iterator[Problem]:
+def _extra_member_problems(request: ClusterRequest) -> Iterator[Problem]:
     extra = request.extra_members
-    most = BLOCK_MEMBERS - min(max(request.size, 1), LARGEST_SIZE)
+    most = BLOCK_MEMBERS - min(max(request.size, 1), MAX_SIZE)
     if not 0 <= extra <= most:
         text = say("Choose 0 to {most} extra members.", most=most)
         yield _problem("extra_members", "extra_members_invalid", text)
@@ -109,8 +119,8 @@ def _extra_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 def _store_problems(
     request: ClusterRequest,
-    chosen: Sequence[HostOffer],
-    places: Places,
+    chosen: Sequence[HostCandidate],
+    places: DiscoveryResources,
     protocol: StoreProtocol,
 ) -> Iterator[Problem]:
     asked = request.discovery
@@ -119,7 +129,7 @@ def _store_problems(
         yield _problem("discovery.token", "ticket_invalid", text)
     if asked.url:
         return
-    store = store_of(request, protocol, places)
+    store = select_store(request, protocol, places)
     if store is None:
         yield _problem("discovery.store", *_no_store(asked.store, protocol))
         return
@@ -131,8 +141,12 @@ def _store_problems(
             needs=protocol.value,
         )
         yield _problem("discovery.store", "store_protocol", text)
-    elif not member_address(store, request, chosen):
-        yield _problem("discovery.store", "store_out_of_reach", _far(store.name))
+    elif not store_url_for_members(store, request, chosen):
+        yield _problem(
+            "discovery.store",
+            "store_out_of_reach",
+            _unreachable_store_message(store.name),
+        )
 
 
 def _no_store(named: str, protocol: StoreProtocol) -> tuple[str, Text]:
@@ -147,7 +161,7 @@ def _no_store(named: str, protocol: StoreProtocol) -> tuple[str, Text]:
     return "store_missing", text
 
 
-def _far(name: str) -> Text:
+def _unreachable_store_message(name: str) -> Text:
     return say(
         "Members in containers cannot reach the store {name}: it listens only on "
         "127.0.0.1 of its machine. Choose a store on the same engine.",
@@ -156,7 +170,7 @@ def _far(name: str) -> Text:
 
 
 def _url_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer]
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     """A discovery URL that a person brings."""
     asked = request.discovery
@@ -170,12 +184,14 @@ def _url_problems(
     if wrong is not None:
         yield _problem("discovery.url", "discovery_url_invalid", wrong)
         return
-    address = read_url(asked.url)
+    address = parse_url(asked.url)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
-        yield _problem("discovery.url", "discovery_url_loopback", _own_loopback())
+        yield _problem(
+            "discovery.url", "discovery_url_loopback", _container_loopback_message()
+        )
 
 
-def _own_loopback() -> Text:
+def _container_loopback_message() -> Text:
     return say(
         "In a container, 127.0.0.1 is the container itself. Use an address that the "
         "members can reach, such as the name of the store's container."
@@ -184,7 +200,7 @@ def _own_loopback() -> Text:
 
 def _v2_path_problems(request: ClusterRequest) -> Iterator[Problem]:
     url = request.discovery.url
-    address = read_url(url) if url else None
+    address = parse_url(url) if url else None
     if address is None:
         return
     if not _V2_PATH.fullmatch(address.path):
@@ -197,7 +213,7 @@ def _v2_path_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 
 def _public_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer], places: Places
+    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
 ) -> Iterator[Problem]:
     asked = request.discovery
     service = asked.service or origin_of(asked.url) or places.public_service
@@ -205,11 +221,13 @@ def _public_problems(
     if wrong is not None:
         yield _problem("discovery.service", "service_address_invalid", wrong)
         return
-    address = read_url(service)
+    address = parse_url(service)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
-        yield _problem("discovery.service", "service_loopback", _own_loopback())
+        yield _problem(
+            "discovery.service", "service_loopback", _container_loopback_message()
+        )
     yield from _url_problems(request, chosen)
-    own = read_url(asked.url) if asked.url else None
+    own = parse_url(asked.url) if asked.url else None
     if own is None:
         return
     if asked.service and not same_origin(asked.url, service):

@@ -3,20 +3,31 @@
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 
-from clusters.core.act import MOST_REPAIRS, Act, Offer, Situation, VoterSeen
-from clusters.core.diagnosis import FOR_GOOD
+from clusters.core.act import (
+    MAX_REPAIRS,
+    ActionKind,
+    ClusterSituation,
+    ObservedVoter,
+    RecommendedAction,
+)
+from clusters.core.diagnosis import PERMANENT_CAUSES
 from clusters.core.etcd.access import Endpoint
 from clusters.core.health import MemberStatus
-from clusters.core.lost import UNREADABLE, Cure, cure_for, is_lost
+from clusters.core.lost import (
+    DATA_UNREADABLE,
+    DataLossRemedy,
+    choose_data_loss_remedy,
+    is_lost,
+)
 from clusters.core.text import Text, say, say_count
 
 
-def act_for_members(now: Situation) -> Act | None:
+def recommend_for_members(now: ClusterSituation) -> RecommendedAction | None:
     """Lost data first, then known causes, then what stopped, then what is silent."""
     if not now.down:
         return None
     if not now.has_formed:
-        return _finish(now)
+        return _for_unformed_cluster(now)
     if act := _for_lost_data(now):
         return act
     down = [voter for voter in now.down if not is_lost(voter.status, voter.cause)]
@@ -26,13 +37,15 @@ def act_for_members(now: Situation) -> Act | None:
     stopped = [voter for voter in down if voter.is_stopped]
     # One that waits for members of a host that is away says nothing of the reason.
     away = [voter for voter in down if not voter.is_host_usable]
-    return _start(now, stopped) if stopped else _look_at((away or down)[0])
+    return _for_stopped(now, stopped) if stopped else _investigate((away or down)[0])
 
 
-def save_snapshot(now: Situation, voter: VoterSeen) -> Act:
+def recommend_snapshot(
+    now: ClusterSituation, voter: ObservedVoter
+) -> RecommendedAction:
     """Of a member whose data may be the last there is."""
-    return Act(
-        offer=Offer.TYPE,
+    return RecommendedAction(
+        offer=ActionKind.TYPE,
         words=say("Save a snapshot of {member}", member=voter.spec.name),
         does=say("Writes all keys to backup.db in the current folder."),
         commands=(now.etcdctl(voter, "snapshot save backup.db"),),
@@ -40,11 +53,13 @@ def save_snapshot(now: Situation, voter: VoterSeen) -> Act:
     )
 
 
-def who_listens(voters: Sequence[VoterSeen], ports: Sequence[int]) -> Act:
+def recommend_port_check(
+    voters: Sequence[ObservedVoter], ports: Sequence[int]
+) -> RecommendedAction:
     """Name the program at ports that members need."""
     first = voters[0].spec
-    return Act(
-        offer=Offer.TYPE,
+    return RecommendedAction(
+        offer=ActionKind.TYPE,
         words=say_count(
             len(ports),
             "Find out what uses port {ports}",
@@ -60,16 +75,16 @@ def who_listens(voters: Sequence[VoterSeen], ports: Sequence[int]) -> Act:
     )
 
 
-def _finish(now: Situation) -> Act:
+def _for_unformed_cluster(now: ClusterSituation) -> RecommendedAction:
     """A cluster that was never whole is not repaired: its create is done again."""
     if now.unfinished:
-        return Act(
-            offer=Offer.RETRY,
+        return RecommendedAction(
+            offer=ActionKind.RETRY,
             words=say("Retry the create"),
             does=say("Creates and starts the missing resources."),
         )
-    return Act(
-        offer=Offer.DELETE,
+    return RecommendedAction(
+        offer=ActionKind.DELETE,
         words=say("Delete and recreate the cluster"),
         does=say(
             "The cluster never formed. The next page lists the resources to remove."
@@ -77,105 +92,115 @@ def _finish(now: Situation) -> Act:
     )
 
 
-def _for_lost_data(now: Situation) -> Act | None:
+def _for_lost_data(now: ClusterSituation) -> RecommendedAction | None:
     """None if no data is lost or unusable, or other members must come back first."""
     lost = [voter for voter in now.down if is_lost(voter.status, voter.cause)]
     if not lost:
         return _for_unusable_data(now)
-    cure = cure_for(voters=len(now.voters), serving=len(now.serving), lost=len(lost))
-    if cure == Cure.REPLACE:
-        return replace_act(lost[0].spec.name)
-    if cure == Cure.START_OTHERS:
+    cure = choose_data_loss_remedy(
+        voters=len(now.voters), serving=len(now.serving), lost=len(lost)
+    )
+    if cure == DataLossRemedy.REPLACE:
+        return recommend_replacement(lost[0].spec.name)
+    if cure == DataLossRemedy.START_OTHERS:
         return None
     left = [voter.spec.name for voter in now.voters if voter not in lost]
     if not left:
         does = say("No member has usable data, so this needs a snapshot.")
-        return Act(offer=Offer.RECOVER, words=say("Recover the cluster"), does=does)
-    return Act(
-        offer=Offer.RECOVER,
+        return RecommendedAction(
+            offer=ActionKind.RECOVER, words=say("Recover the cluster"), does=does
+        )
+    return RecommendedAction(
+        offer=ActionKind.RECOVER,
         words=say("Recover the cluster from {names}", names=", ".join(left)),
         does=say("Saves the surviving data and recreates all members from it."),
         member=left[0],
     )
 
 
-def _for_unusable_data(now: Situation) -> Act | None:
+def _for_unusable_data(now: ClusterSituation) -> RecommendedAction | None:
     """Intact data that this release of etcd refuses; the member's log says why."""
-    voter = next((voter for voter in now.down if voter.cause in FOR_GOOD), None)
-    return _read(voter, _why(voter)) if voter else None
+    voter = next((voter for voter in now.down if voter.cause in PERMANENT_CAUSES), None)
+    return _show_member(voter, _investigation_label(voter)) if voter else None
 
 
-def replace_act(member: str) -> Act:
-    return Act(
-        offer=Offer.REPLACE,
+def recommend_replacement(member: str) -> RecommendedAction:
+    return RecommendedAction(
+        offer=ActionKind.REPLACE,
         words=say("Replace {member}", member=member),
         does=say("A new member replaces it and copies the data."),
         member=member,
     )
 
 
-def _start_again(voter: VoterSeen) -> Act:
-    return Act(
-        offer=Offer.START,
+def _start_manually(voter: ObservedVoter) -> RecommendedAction:
+    return RecommendedAction(
+        offer=ActionKind.START,
         words=say("Start {member}", member=voter.spec.name),
         does=say("A user stopped this member, so the panel does not restart it."),
         member=voter.spec.name,
     )
 
 
-def _start(now: Situation, stopped: Sequence[VoterSeen]) -> Act:
+def _for_stopped(
+    now: ClusterSituation, stopped: Sequence[ObservedVoter]
+) -> RecommendedAction:
     asked = next((voter for voter in stopped if voter.spec.is_stopped), None)
     if asked is not None:
-        return _start_again(asked)
+        return _start_manually(asked)
     names = ", ".join(voter.spec.name for voter in stopped)
     if now.is_paused:
-        return Act(
-            offer=Offer.RESUME,
+        return RecommendedAction(
+            offer=ActionKind.RESUME,
             words=say("Resume automatic repair"),
             does=say("The panel then starts {names} again.", names=names),
         )
-    if now.repairs < MOST_REPAIRS:
+    if now.repairs < MAX_REPAIRS:
         words = say("Wait: the panel starts {names} again", names=names)
-        return Act(offer=Offer.NOTHING, words=words)
+        return RecommendedAction(offer=ActionKind.NOTHING, words=words)
     if now.unfinished == "repair":
-        return Act(
-            offer=Offer.RETRY,
+        return RecommendedAction(
+            offer=ActionKind.RETRY,
             words=say("Retry the repair"),
             does=say(
                 "The panel tried {count} times in ten minutes and pauses now.",
                 count=now.repairs,
             ),
         )
-    return _read(stopped[0], _why(stopped[0]))
+    return _show_member(stopped[0], _investigation_label(stopped[0]))
 
 
-def _look_at(voter: VoterSeen) -> Act:
+def _investigate(voter: ObservedVoter) -> RecommendedAction:
     """What is there and does not serve."""
     if voter.is_host_usable:
-        return _read(voter, _why(voter))
+        return _show_member(voter, _investigation_label(voter))
     words = say("Check the host {host}", host=voter.spec.host)
-    return Act(offer=Offer.HOSTS, words=words, member=voter.spec.name)
+    return RecommendedAction(
+        offer=ActionKind.HOSTS, words=words, member=voter.spec.name
+    )
 
 
-def _why(voter: VoterSeen) -> Text:
+def _investigation_label(voter: ObservedVoter) -> Text:
     if voter.is_stopped or voter.status == MemberStatus.CRASH_LOOP:
         return say("Find out why {member} stops", member=voter.spec.name)
     return say("Find out why {member} does not serve", member=voter.spec.name)
 
 
-def _read(voter: VoterSeen, words: Text) -> Act:
+def _show_member(voter: ObservedVoter, words: Text) -> RecommendedAction:
     """The table says of each member what is known, with its last log lines."""
-    return Act(offer=Offer.MEMBER, words=words, member=voter.spec.name)
+    return RecommendedAction(
+        offer=ActionKind.MEMBER, words=words, member=voter.spec.name
+    )
 
 
-def _make_readable(_now: Situation, voter: VoterSeen) -> Act:
+def _make_readable(_now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
     words = say("Make the data of {member} readable", member=voter.spec.name)
-    return _read(voter, words)
+    return _show_member(voter, words)
 
 
-def _free_disk(now: Situation, voter: VoterSeen) -> Act:
-    return Act(
-        offer=Offer.TYPE,
+def _free_disk(now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
+    return RecommendedAction(
+        offer=ActionKind.TYPE,
         words=say("Free disk space on {host}", host=voter.spec.host),
         does=say(
             "Run this on the host {host} to see the disk usage.",
@@ -186,19 +211,19 @@ def _free_disk(now: Situation, voter: VoterSeen) -> Act:
     )
 
 
-def _free_port(_now: Situation, voter: VoterSeen) -> Act:
-    return who_listens([voter], [voter.spec.client_port, voter.spec.peer_port])
+def _free_port(_now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
+    return recommend_port_check([voter], [voter.spec.client_port, voter.spec.peer_port])
 
 
-def _wake(now: Situation, voter: VoterSeen) -> Act:
+def _unfreeze(now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
     name = shlex.quote(now.spec.instance(voter.spec))
     line = f"docker unpause {name} || docker kill --signal=CONT {name}"
     if not now.spec.capabilities.containers:
         listen = Endpoint(host=now.spec.bind_address, port=voter.spec.peer_port)
         url = f"listen-peer-urls={listen.url}"
         line = f"pkill -CONT -f {url}"
-    return Act(
-        offer=Offer.TYPE,
+    return RecommendedAction(
+        offer=ActionKind.TYPE,
         words=say("Unfreeze {member}", member=voter.spec.name),
         does=say(
             "Run this on the host {host} to resume the frozen member.",
@@ -209,9 +234,11 @@ def _wake(now: Situation, voter: VoterSeen) -> Act:
     )
 
 
-_BY_CAUSE: Mapping[str, Callable[[Situation, VoterSeen], Act]] = {
-    UNREADABLE: _make_readable,
+_BY_CAUSE: Mapping[
+    str, Callable[[ClusterSituation, ObservedVoter], RecommendedAction]
+] = {
+    DATA_UNREADABLE: _make_readable,
     "disk_full": _free_disk,
     "port_in_use": _free_port,
-    "frozen": _wake,
+    "frozen": _unfreeze,
 }

@@ -9,23 +9,27 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from clusters.core.errors import Problem
-from clusters.core.host_rules import mixed_hosts, unknown_host, unusable_host
-from clusters.core.ledger import Ledger, Reserve
-from clusters.core.names import is_label
-from clusters.core.replaceable import adds_beside_dead
-from clusters.core.request import HostOffer
-from clusters.core.rules import label_rule
+from clusters.core.host_rules import (
+    mixed_hosts_problem,
+    unknown_host_problem,
+    unusable_host_problems,
+)
+from clusters.core.ledger import FaultTolerance, QuorumState
+from clusters.core.names import is_dns_label
+from clusters.core.replaceable import can_add_while_member_down
+from clusters.core.request import HostCandidate
+from clusters.core.rules import dns_label_message
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
-from clusters.core.topology import LARGEST_SIZE, SIZES
+from clusters.core.topology import MAX_SIZE, SIZES
 
 BREAKS_QUORUM = "breaks_quorum"
 # From so many voters on, newer releases add a member while another one is down.
-_LEAST_BESIDE_DEAD = 5
+_MIN_VOTERS_TO_ADD_WHILE_DOWN = 5
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Seen:
+class ObservedMembers:
     """Members by name: who serves, who runs, who has lost its data, and who leads.
 
     `releases` are those that they run.
@@ -38,7 +42,7 @@ class Seen:
     releases: frozenset[str] = frozenset()
 
 
-def quorum_problems(ledger: Ledger, *, can_accept: bool) -> Iterator[Problem]:
+def quorum_problems(ledger: FaultTolerance, *, can_accept: bool) -> Iterator[Problem]:
     """Whether the cluster would stand still on the way. etcd itself refuses that of
     changes of the member list, so there is nothing to accept."""
     if not ledger.now.has_quorum:
@@ -49,12 +53,12 @@ def quorum_problems(ledger: Ledger, *, can_accept: bool) -> Iterator[Problem]:
         yield Problem(
             field="members",
             code=BREAKS_QUORUM,
-            text=_broken(at, ledger.now),
+            text=_quorum_loss_message(at, ledger.now),
             can_accept=can_accept,
         )
 
 
-def _broken(at: Reserve, now: Reserve) -> Text:
+def _quorum_loss_message(at: QuorumState, now: QuorumState) -> Text:
     if now.voters == 1:
         return say("This is the only member: reads and writes fail while it is down.")
     return say(
@@ -73,15 +77,15 @@ def size_problems(spec: ClusterSpec, size: int, field: str) -> Iterator[Problem]
             name=spec.name,
         )
         yield _problem(field, "store_has_one_member", text)
-    elif not 1 <= size <= LARGEST_SIZE:
-        text = say("A cluster has 1 to {most} members.", most=LARGEST_SIZE)
+    elif not 1 <= size <= MAX_SIZE:
+        text = say("A cluster has 1 to {most} members.", most=MAX_SIZE)
         yield _problem(field, "size_invalid", text)
 
 
-def odd_size_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
+def resize_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
     """The same for a resize, whose goal is an odd size."""
     yield from size_problems(spec, size, "size")
-    if 1 <= size <= LARGEST_SIZE and size not in SIZES:
+    if 1 <= size <= MAX_SIZE and size not in SIZES:
         text = say(
             "Choose 1, 3, 5 or 7 members: an even number adds no fault tolerance."
         )
@@ -91,7 +95,7 @@ def odd_size_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
         yield _problem("size", "size_unchanged", text)
 
 
-def even_problem(size: int) -> Iterator[Problem]:
+def even_size_problems(size: int) -> Iterator[Problem]:
     """Adding or removing one may end at an even size."""
     if size % 2 == 0:
         text = say(
@@ -104,12 +108,18 @@ def even_problem(size: int) -> Iterator[Problem]:
 
 
 def joining_problems(
-    spec: ClusterSpec, seen: Seen, hosts: Sequence[str], offers: Mapping[str, HostOffer]
+    spec: ClusterSpec,
+    seen: ObservedMembers,
+    hosts: Sequence[str],
+    offers: Mapping[str, HostCandidate],
 ) -> Iterator[Problem]:
     """Whether somebody can join now, and on these hosts."""
     voters = [member.name for member in spec.voters if member.counts]
     down = [name for name in voters if name not in seen.serving]
-    beside_dead = adds_beside_dead(spec.version) and len(voters) >= _LEAST_BESIDE_DEAD
+    beside_dead = (
+        can_add_while_member_down(spec.version)
+        and len(voters) >= _MIN_VOTERS_TO_ADD_WHILE_DOWN
+    )
     if down and not beside_dead:
         text = say(
             "{names} must serve first: etcd {version} adds no member while another one "
@@ -122,19 +132,21 @@ def joining_problems(
         yield from _host_problems(spec, host, offers)
 
 
-def places(spec: ClusterSpec, offers: Mapping[str, HostOffer]) -> tuple[str, ...]:
+def get_eligible_hosts(
+    spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+) -> tuple[str, ...]:
     """The hosts on which a new member of the cluster can run."""
     return tuple(h for h in sorted(offers) if not any(_host_problems(spec, h, offers)))
 
 
 def _host_problems(
-    spec: ClusterSpec, host: str, offers: Mapping[str, HostOffer]
+    spec: ClusterSpec, host: str, offers: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     offer = offers.get(host)
     if offer is None:
-        yield unknown_host(host, offers)
+        yield unknown_host_problem(host, offers)
     elif offer.kind != spec.host_kind:
-        yield mixed_hosts()
+        yield mixed_hosts_problem()
     elif spec.capabilities.networks and spec.owns_network and host not in spec.hosts:
         text = say(
             "The members share the network {network} on {hosts}. A member on another "
@@ -144,13 +156,13 @@ def _host_problems(
         )
         yield _problem("hosts", "network_missing", text)
     else:
-        yield from unusable_host(offer)
+        yield from unusable_host_problems(offer)
 
 
 def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
     """Of a newcomer; the panel chooses one where there is none."""
-    if name and not is_label(name):
-        yield _problem("name", "name_invalid", label_rule())
+    if name and not is_dns_label(name):
+        yield _problem("name", "name_invalid", dns_label_message())
     elif any(member.name == name for member in spec.members):
         text = say(
             "{cluster} already has a member named {name}.", cluster=spec.name, name=name
@@ -176,7 +188,9 @@ def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]
         yield _problem("member", "last_member", text)
 
 
-def leading_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
+def move_leader_problems(
+    member: MemberSpec, seen: ObservedMembers
+) -> Iterator[Problem]:
     """etcd waits for a leader that does not answer, and writes nothing meanwhile."""
     if member.role != Role.VOTER:
         text = say(
@@ -191,7 +205,7 @@ def leading_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
         yield _problem("member", "member_down", text)
 
 
-def starting_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
+def starting_problems(member: MemberSpec, seen: ObservedMembers) -> Iterator[Problem]:
     if member.name in seen.lost:
         text = say(
             "{name} has lost its data and cannot start. Replace it.", name=member.name
@@ -202,25 +216,25 @@ def starting_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
         yield _problem("member", "member_running", text)
 
 
-def stopping_problems(member: MemberSpec, seen: Seen) -> Iterator[Problem]:
+def stopping_problems(member: MemberSpec, seen: ObservedMembers) -> Iterator[Problem]:
     if member.is_stopped or member.name not in seen.running:
         text = say("{name} is not running.", name=member.name)
         yield _problem("member", "member_not_running", text)
 
 
-def in_turns(spec: ClusterSpec, seen: Seen) -> tuple[str, ...]:
+def get_restart_order(spec: ClusterSpec, seen: ObservedMembers) -> tuple[str, ...]:
     """All voters that run, one by one. The leader comes last, so it moves once."""
     there = [m.name for m in spec.voters if m.name in seen.running and not m.is_stopped]
     return tuple(sorted(there, key=lambda name: name == seen.leader))
 
 
-def everybody(spec: ClusterSpec, seen: Seen) -> tuple[str, ...]:
+def get_rollout_order(spec: ClusterSpec, seen: ObservedMembers) -> tuple[str, ...]:
     """Those that stand still first, then all others in turn."""
-    turns = in_turns(spec, seen)
+    turns = get_restart_order(spec, seen)
     return (*(m.name for m in spec.members if m.name not in turns), *turns)
 
 
-def all_serve_problems(spec: ClusterSpec, seen: Seen) -> Iterator[Problem]:
+def all_serve_problems(spec: ClusterSpec, seen: ObservedMembers) -> Iterator[Problem]:
     """Whoever is not meant to stand still must serve before others restart."""
     meant = [m.name for m in spec.peers if not m.is_stopped]
     down = ", ".join(name for name in meant if name not in seen.serving)
@@ -229,7 +243,9 @@ def all_serve_problems(spec: ClusterSpec, seen: Seen) -> Iterator[Problem]:
         yield _problem("members", "other_member_down", text)
 
 
-def who_leaves(spec: ClusterSpec, count: int, seen: Seen) -> tuple[str, ...]:
+def choose_members_to_remove(
+    spec: ClusterSpec, count: int, seen: ObservedMembers
+) -> tuple[str, ...]:
     """Who goes when nobody is named: whoever is down, then from the fullest host, the
     newest first and the leader last."""
     staying = [member for member in spec.peers if member.counts]

@@ -13,7 +13,7 @@ RESERVED = frozenset(
 LABEL = "io.etcdpanel"
 
 
-def is_label(name: str) -> bool:
+def is_dns_label(name: str) -> bool:
     return DNS_LABEL.fullmatch(name) is not None
 
 

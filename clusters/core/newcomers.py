@@ -6,11 +6,11 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import IPv4Address
 
-from clusters.core.addresses import read_url
+from clusters.core.addresses import parse_url
 from clusters.core.errors import Problem, SpecError
-from clusters.core.names import default_member_names, is_label
+from clusters.core.names import default_member_names, is_dns_label
 from clusters.core.plan.replacing import next_volume
-from clusters.core.request import HostOffer
+from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 from clusters.core.topology import LAST_PORT, PEER_OFFSET, free_block
@@ -18,10 +18,10 @@ from clusters.core.topology import LAST_PORT, PEER_OFFSET, free_block
 _NUMBERED = re.compile(r"(.*?)(\d+)")
 
 
-def newcomers(
+def allocate_members(
     spec: ClusterSpec,
     count: int,
-    offers: Mapping[str, HostOffer],
+    offers: Mapping[str, HostCandidate],
     *,
     hosts: Sequence[str] = (),
     name: str = "",
@@ -31,7 +31,7 @@ def newcomers(
     Without hosts, each goes to the one that has the fewest of the cluster's members.
     """
     names = (name,) if name else tuple(_names(spec, count))
-    load = _load(spec, offers)
+    load = _members_per_host(spec, offers)
     taken = {host: set(offers[host].leased) for host in offers}
     addresses = [m.address for m in spec.members if m.address]
     found = []
@@ -57,24 +57,26 @@ def newcomers(
     return tuple(found)
 
 
-def adopted(
-    spec: ClusterSpec, url: str, offers: Mapping[str, HostOffer]
+def allocate_for_peer_url(
+    spec: ClusterSpec, url: str, offers: Mapping[str, HostCandidate]
 ) -> MemberSpec | None:
     """A member that would answer at a peer URL that somebody has announced by hand;
     None when the panel cannot run one there."""
-    where = read_url(url)
+    where = parse_url(url)
     if where is None:
         return None
     name = where.host if spec.capabilities.networks else ""
-    if spec.capabilities.networks and not is_label(name):
+    if spec.capabilities.networks and not is_dns_label(name):
         return None
-    found = newcomers(spec, 1, offers, name=name)[0]
+    found = allocate_members(spec, 1, offers, name=name)[0]
     if not spec.capabilities.networks:
         found = replace(found, peer_port=where.port)
     return found if spec.peer_url(found) == url else None
 
 
-def _load(spec: ClusterSpec, offers: Mapping[str, HostOffer]) -> Counter[str]:
+def _members_per_host(
+    spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+) -> Counter[str]:
     """How many members each of their hosts has, without hosts that are away."""
     load = Counter(member.host for member in spec.peers)
     usable = [h for h in load if (facts := offers[h].facts) is None or facts.usable]

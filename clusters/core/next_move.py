@@ -5,11 +5,11 @@ from enum import StrEnum
 
 from clusters.core.operations import OperationRules
 from clusters.core.outcome import Failed
-from clusters.core.plan.turns import Course
+from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
 
 
-class Ended(StrEnum):
+class EndState(StrEnum):
     """The ends to which a decision can lead, and the one place to stand still."""
 
     SUCCEEDED = "succeeded"
@@ -21,7 +21,7 @@ class Ended(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Standing:
+class OperationStatus:
     """An operation as its row says it, while nobody else can change that row.
 
     `ending`: it is being rolled back, and this is the end. `may_hold_data`: an earlier
@@ -35,7 +35,7 @@ class Standing:
     rules: OperationRules
     touched: bool = False
     keep_on_failure: bool = False
-    ending: Ended | None = None
+    ending: EndState | None = None
     may_hold_data: bool = False
     cancelled_by: str | None = None
     is_delete: bool = False
@@ -43,7 +43,7 @@ class Standing:
     rolls_back_turn: bool = False
     pauses_on_failure: bool = False
     is_applied: bool = False
-    progress: Course = field(default_factory=Course)
+    progress: RolloutProgress = field(default_factory=RolloutProgress)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,12 +55,12 @@ class Continue:
 class RollBack:
     """Remove what was made; then it ends as `to`."""
 
-    to: Ended
+    to: EndState
     why: Failed
 
 
 @dataclass(frozen=True, slots=True)
-class Hold:
+class Pause:
     """It stands still until a person says how it goes on. `why` is what a member did
     not come back from."""
 
@@ -71,50 +71,52 @@ class Hold:
 class End:
     """Nothing is left to do. Without `why`, what its row says already stays."""
 
-    state: Ended
+    state: EndState
     why: Failed | None = None
 
 
-Move = Continue | RollBack | Hold | End
+Transition = Continue | RollBack | Pause | End
 
 
-def next_move(now: Standing, failure: Failed | None, *, is_complete: bool) -> Move:
+def decide_transition(
+    now: OperationStatus, failure: Failed | None, *, is_complete: bool
+) -> Transition:
     """What follows when no step runs: one has failed, all are done, or some are left.
 
     A failure comes first, then a request to cancel, then one to pause. A create listens
     to a cancel until its very end, since a delete of its cluster is one.
     """
     if now.ending is not None:
-        return _rolling_back(now, now.ending, failure, is_complete=is_complete)
+        return _during_rollback(now, now.ending, failure, is_complete=is_complete)
     if failure is not None and (move := _after_failure(now, failure)):
         return move
     listens = now.rules.rolls_back or (not is_complete and _can_cancel(now))
     if now.cancelled_by is not None and listens:
         return _cancelled(now, now.cancelled_by)
-    return End(Ended.SUCCEEDED) if is_complete else _on_the_way(now)
+    return End(EndState.SUCCEEDED) if is_complete else _continue_or_pause(now)
 
 
-def _after_failure(now: Standing, failure: Failed) -> Move | None:
+def _after_failure(now: OperationStatus, failure: Failed) -> Transition | None:
     """None: a create that was cancelled as well is told to be cancelled."""
     if now.cancelled_by is None and now.rolls_back_turn:
-        return RollBack(Ended.PAUSED, failure)
+        return RollBack(EndState.PAUSED, failure)
     if now.cancelled_by is None and now.pauses_on_failure and now.progress.active_turn:
-        return Hold(failure)
-    if _goes_back(now):
-        return RollBack(_failed(now), failure)
+        return Pause(failure)
+    if _should_roll_back(now):
+        return RollBack(_failure_state(now), failure)
     if now.cancelled_by is None or not now.rules.rolls_back:
-        return End(_failed(now), failure)
+        return End(_failure_state(now), failure)
     return None
 
 
-def _on_the_way(now: Standing) -> Move:
+def _continue_or_pause(now: OperationStatus) -> Transition:
     """Nothing has failed, and steps are left."""
     if now.rolls_back_turn:
-        return RollBack(Ended.PAUSED, _taken_back(now))
-    return Hold() if now.paused_by and now.progress.is_between_turns else Continue()
+        return RollBack(EndState.PAUSED, _turn_rolled_back(now))
+    return Pause() if now.paused_by and now.progress.is_between_turns else Continue()
 
 
-def _goes_back(now: Standing) -> bool:
+def _should_roll_back(now: OperationStatus) -> bool:
     """Whether what a failure has left is removed."""
     if now.is_applied:
         return False
@@ -123,26 +125,26 @@ def _goes_back(now: Standing) -> bool:
     return now.rules.rolls_back and not now.keep_on_failure and not now.may_hold_data
 
 
-def _can_cancel(now: Standing) -> bool:
+def _can_cancel(now: OperationStatus) -> bool:
     """What cannot be taken back can still stop between two members."""
     is_whole = not now.touched or now.progress.is_between_turns
     return now.rules.can_cancel_once_begun or is_whole
 
 
-def _failed(now: Standing) -> Ended:
-    return Ended.FAILED if now.touched else Ended.REJECTED
+def _failure_state(now: OperationStatus) -> EndState:
+    return EndState.FAILED if now.touched else EndState.REJECTED
 
 
-def _rolling_back(
-    now: Standing, to: Ended, failure: Failed | None, *, is_complete: bool
-) -> Move:
+def _during_rollback(
+    now: OperationStatus, to: EndState, failure: Failed | None, *, is_complete: bool
+) -> Transition:
     """It goes on to its end, whoever asks otherwise."""
     if failure is None and not is_complete:
         return Continue()
-    if to == Ended.PAUSED and now.cancelled_by is not None:
+    if to == EndState.PAUSED and now.cancelled_by is not None:
         return _cancelled(now, now.cancelled_by)  # after one member, all others
     if failure is None:
-        return Hold() if to == Ended.PAUSED else End(to)
+        return Pause() if to == EndState.PAUSED else End(to)
     advice = say(
         "Fix the cause, then delete the cluster to remove its remaining resources."
     )
@@ -155,19 +157,19 @@ def _rolling_back(
         evidence=failure.evidence,
         remedy=failure.remedy,
     )
-    if to == Ended.PAUSED:
-        return Hold(replace(still, advice=failure.advice))
-    return End(Ended.NEEDS_OPERATOR, still)
+    if to == EndState.PAUSED:
+        return Pause(replace(still, advice=failure.advice))
+    return End(EndState.NEEDS_OPERATOR, still)
 
 
-def _taken_back(now: Standing) -> Failed:
+def _turn_rolled_back(now: OperationStatus) -> Failed:
     latest = now.progress.latest
     name = latest.member if latest else ""
     why = say("{who} rolled back {name}.", who=now.paused_by, name=name)
     return Failed(code="taken_back", why=why)
 
 
-def _cancelled(now: Standing, by: str) -> Move:
+def _cancelled(now: OperationStatus, by: str) -> Transition:
     why = say("{who} cancelled it.", who=by)
     if now.rules.rolls_back and (now.is_delete or not now.may_hold_data):
         advice = say(
@@ -175,7 +177,7 @@ def _cancelled(now: Standing, by: str) -> Move:
             "from the beginning."
         )
         return RollBack(
-            Ended.CANCELLED, Failed(code="cancelled", why=why, advice=advice)
+            EndState.CANCELLED, Failed(code="cancelled", why=why, advice=advice)
         )
     advice = say("Everything that existed before is unchanged.")
     if now.is_applied:
@@ -184,5 +186,5 @@ def _cancelled(now: Standing, by: str) -> Move:
         undone = Failed(
             code="cancelled", why=why, advice=now.rules.rollback.cancelled_advice
         )
-        return RollBack(Ended.CANCELLED, undone)
-    return End(Ended.CANCELLED, Failed(code="cancelled", why=why, advice=advice))
+        return RollBack(EndState.CANCELLED, undone)
+    return End(EndState.CANCELLED, Failed(code="cancelled", why=why, advice=advice))

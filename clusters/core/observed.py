@@ -24,7 +24,7 @@ class RunState(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ObjectSeen:
+class ObservedObject:
     """A network or a volume on a host. `id` is what removal goes by."""
 
     id: str
@@ -39,7 +39,7 @@ class ObjectSeen:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class VolumeSeen(ObjectSeen):
+class ObservedVolume(ObservedObject):
     """The place of a member's data.
 
     `holds_data`: whether an etcd has written there; None where only the member's
@@ -52,7 +52,7 @@ class VolumeSeen(ObjectSeen):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class InstanceSeen(ObjectSeen):
+class ObservedInstance(ObservedObject):
     """A member's container or process, as its host shows it.
 
     `moved`: where the folder of its host was when it was made, and where it is now.
@@ -78,7 +78,7 @@ class InstanceSeen(ObjectSeen):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ImageSeen:
+class ObservedImage:
     """An image on an engine, or an etcd binary on this machine."""
 
     id: str
@@ -154,14 +154,14 @@ class ObservedHost:
 
     name: str
     facts: HostFacts
-    image: ImageSeen | None = None
-    network: ObjectSeen | None = None
-    volumes: Mapping[str, VolumeSeen] = field(default_factory=dict)
-    instances: Mapping[str, InstanceSeen] = field(default_factory=dict)
+    image: ObservedImage | None = None
+    network: ObservedObject | None = None
+    volumes: Mapping[str, ObservedVolume] = field(default_factory=dict)
+    instances: Mapping[str, ObservedInstance] = field(default_factory=dict)
     busy_ports: Mapping[int, str] = field(default_factory=dict)
-    dns_image: ImageSeen | None = None
-    old_dns_image: ImageSeen | None = None
-    dns: InstanceSeen | None = None
+    dns_image: ObservedImage | None = None
+    old_dns_image: ObservedImage | None = None
+    dns: ObservedInstance | None = None
     panel_inside: bool = False
     panel_on_network: bool = False
 
@@ -186,7 +186,7 @@ class ListedMember:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Releases:
+class MemberVersions:
     """What a member says of releases: its own, that by which all members work together,
     and that whose format its data has. etcd tells the last one from 3.6 on."""
 
@@ -195,7 +195,7 @@ class Releases:
     storage: str = ""
 
 
-class Squatter(StrEnum):
+class PortHolder(StrEnum):
     """Who answers at a member's port when it is not the member."""
 
     ETCD = "etcd"

@@ -1,6 +1,6 @@
 """What can be done to a cluster: one row for each kind of operation.
 
-A new kind is a value of `clusters.models.operation.Kind`, a row here and a planner.
+A new kind is a value of `clusters.models.operation.OperationKind`, a row here and a planner.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -11,57 +11,57 @@ from typing import Any
 from clusters.core.health import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
-from clusters.core.plan.data_back import data_as_before, plan_data_back
+from clusters.core.plan.data_back import plan_restore_rollback, restore_rollback_target
 from clusters.core.plan.membership import (
-    about,
-    aligned,
+    membership_rollback_target,
     plan_align,
-    plan_change,
-    plan_lead,
+    plan_membership_change,
+    plan_membership_rollback,
+    plan_move_leader,
     plan_restart,
     plan_start,
     plan_stop,
-    plan_way_back,
+    with_alignment,
     with_stopped,
-    with_way_back,
+    with_target_members,
 )
 from clusters.core.plan.old_data import plan_clean_up, with_old_data_of
 from clusters.core.plan.planner import plan_create, plan_removal, plan_repair
-from clusters.core.plan.recovering import plan_recovery, recovered
+from clusters.core.plan.recovering import plan_recovery, with_recovery
 from clusters.core.plan.renewing import (
-    as_before,
-    configured,
-    one_as_before,
-    plan_as_before,
     plan_configure,
+    plan_recreate_rollback,
+    recreate_rollback_target,
+    turn_rollback_target,
+    with_new_settings,
 )
 from clusters.core.plan.replacing import plan_replace, with_replacement
 from clusters.core.plan.restoring import (
-    plan_proof,
     plan_restore,
-    restored,
+    plan_verification,
+    with_restore,
     with_revision_choice,
     with_snapshot,
 )
-from clusters.core.plan.snapshots import plan_snapshot, with_copy_first
+from clusters.core.plan.snapshots import plan_snapshot, with_safety_snapshot
 from clusters.core.plan.space import (
     plan_clear_alarms,
     plan_compact,
     plan_defragment,
     plan_free_space,
 )
-from clusters.core.plan.turns import Course, Turn
+from clusters.core.plan.turns import RolloutProgress, Turn
 from clusters.core.plan.upgrading import (
     plan_downgrade,
-    plan_no_downgrade,
+    plan_downgrade_rollback,
     plan_upgrade,
-    upgraded,
+    with_requested_version,
 )
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, say
 
 
-class Right(StrEnum):
+class ClusterPermission(StrEnum):
     """What a user must be allowed to do with clusters, in Django's words."""
 
     ADD = "add"
@@ -69,13 +69,13 @@ class Right(StrEnum):
     DELETE = "delete"
 
 
-def as_it_is(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:
+def unchanged_spec(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:
     """The target of an operation that changes no definition."""
     return spec
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class WayBack:
+class RollbackRules:
     """How what is half done is taken back.
 
     `target` makes the definition for it: from that of now, from the planned one, and
@@ -91,31 +91,31 @@ class WayBack:
     turn_target: Callable[[ClusterSpec, ClusterSpec, Turn], ClusterSpec] | None = None
 
 
-_MEMBERS_BACK = WayBack(
-    planner=plan_way_back,
-    target=with_way_back,
+_MEMBERSHIP_ROLLBACK = RollbackRules(
+    planner=plan_membership_rollback,
+    target=membership_rollback_target,
     cancelled_advice=say("New members that had not finished joining were removed."),
     failed_advice=say("Fix the cause, then resize the cluster again."),
 )
-_OPTIONS_BACK = WayBack(
-    planner=plan_as_before,
-    target=as_before,
+_OPTIONS_ROLLBACK = RollbackRules(
+    planner=plan_recreate_rollback,
+    target=recreate_rollback_target,
     cancelled_advice=say("All members were rolled back to their previous options."),
     failed_advice=say("Fix the cause, then change the options again."),
-    turn_target=one_as_before,
+    turn_target=turn_rollback_target,
 )
-_DATA_BACK = WayBack(
-    planner=plan_data_back,
-    target=data_as_before,
+_RESTORE_ROLLBACK = RollbackRules(
+    planner=plan_restore_rollback,
+    target=restore_rollback_target,
     cancelled_advice=say("The cluster has its previous data."),
     failed_advice=say("Fix the cause, then restore it again."),
 )
-_VERSION_BACK = WayBack(
-    planner=plan_as_before,
-    target=as_before,
+_VERSION_ROLLBACK = RollbackRules(
+    planner=plan_recreate_rollback,
+    target=recreate_rollback_target,
     cancelled_advice=say("All members were rolled back to their previous version."),
     failed_advice=say("Fix the cause, then try again."),
-    turn_target=one_as_before,
+    turn_target=turn_rollback_target,
 )
 
 
@@ -125,10 +125,10 @@ class OperationRules:
 
     planner: Callable[[ClusterSpec, ObservedCluster], Plan]
     # The definition that it leads to, from the present one and the request.
-    target: Callable[[ClusterSpec, Mapping[str, Any]], ClusterSpec] = as_it_is
+    target: Callable[[ClusterSpec, Mapping[str, Any]], ClusterSpec] = unchanged_spec
     # From the frozen plan to a failure; a rollback has a limit of its own.
     deadline_minutes: int
-    permission: Right
+    permission: ClusterPermission
     title: Callable[[str], Text]
     watch_label: Text
     # What its success is called; without it, the engine says what came of it.
@@ -142,7 +142,7 @@ class OperationRules:
     rolls_back: bool = False
     # It changes a cluster that serves: one that fails or is cancelled half-way is taken
     # back like this.
-    rollback: WayBack | None = None
+    rollback: RollbackRules | None = None
     # It takes the cluster away; a step may wait long for an engine that is gone.
     removes: bool = False
     # Members have formed the cluster before, so each has data that it must not lose.
@@ -156,7 +156,7 @@ class OperationRules:
     # Members are observed by the operation alone.
     pauses_health_checks: bool = True
 
-    def describe_progress(self, course: Course) -> Text:
+    def describe_progress(self, course: RolloutProgress) -> Text:
         """In what state the cluster is meanwhile."""
         done, total = len(course.changed), len(course.members)
         return replace(self.progress_message, params={"done": done, "total": total})
@@ -167,7 +167,7 @@ OPERATIONS: dict[str, OperationRules] = {
         planner=plan_create,
         target=with_revision_choice,
         deadline_minutes=45,  # a pull over a slow line is the most of it
-        permission=Right.ADD,
+        permission=ClusterPermission.ADD,
         title=lambda name: say("Create {name}", name=name),
         watch_label=say("Watch the create"),
         success=say("All members are serving."),
@@ -177,9 +177,9 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "delete": OperationRules(
         planner=plan_removal,
-        target=with_copy_first,
+        target=with_safety_snapshot,
         deadline_minutes=30,
-        permission=Right.DELETE,
+        permission=ClusterPermission.DELETE,
         title=lambda name: say("Delete {name}", name=name),
         watch_label=say("Watch the delete"),
         success=say("Done."),
@@ -191,7 +191,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "repair": OperationRules(
         planner=plan_repair,
         deadline_minutes=10,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Repair {name}", name=name),
         watch_label=say("Watch the repair"),
         has_data=True,
@@ -202,7 +202,7 @@ OPERATIONS: dict[str, OperationRules] = {
         planner=plan_replace,
         target=with_replacement,
         deadline_minutes=60,  # most of it is the copy of a large database
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Replace a member of {name}", name=name),
         watch_label=say("Watch the replacement"),
         success=say("The new member is serving."),
@@ -210,21 +210,21 @@ OPERATIONS: dict[str, OperationRules] = {
         pauses_health_checks=False,
     ),
     "add": OperationRules(
-        planner=plan_change,
-        target=about,
+        planner=plan_membership_change,
+        target=with_target_members,
         deadline_minutes=60,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Add a member to {name}", name=name),
         watch_label=say("Watch the new member join"),
         success=say("The new member is serving."),
-        rollback=_MEMBERS_BACK,
+        rollback=_MEMBERSHIP_ROLLBACK,
         pauses_health_checks=False,
     ),
     "remove": OperationRules(
-        planner=plan_change,
-        target=about,
+        planner=plan_membership_change,
+        target=with_target_members,
         deadline_minutes=10,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Remove a member of {name}", name=name),
         watch_label=say("Watch the removal"),
         success=say("The member was removed. Its data is kept for a day."),
@@ -232,22 +232,22 @@ OPERATIONS: dict[str, OperationRules] = {
         pauses_health_checks=False,
     ),
     "resize": OperationRules(
-        planner=plan_change,
-        target=about,
+        planner=plan_membership_change,
+        target=with_target_members,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Resize {name}", name=name),
         watch_label=say("Watch the resize"),
         success=say("The cluster has its new size."),
-        rollback=_MEMBERS_BACK,
+        rollback=_MEMBERSHIP_ROLLBACK,
         progress_message=say("Members that have joined or left: {done} of {total}."),
         pauses_health_checks=False,
     ),
     "align": OperationRules(
         planner=plan_align,
-        target=aligned,
+        target=with_alignment,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Sync the members of {name}", name=name),
         watch_label=say("Watch the member sync"),
         success=say("etcd's member list matches the configuration."),
@@ -255,10 +255,10 @@ OPERATIONS: dict[str, OperationRules] = {
         pauses_health_checks=False,
     ),
     "lead": OperationRules(
-        planner=plan_lead,
-        target=about,
+        planner=plan_move_leader,
+        target=with_target_members,
         deadline_minutes=2,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Move the leader of {name}", name=name),
         watch_label=say("Watch the leader move"),
         success=say("The member is now the leader."),
@@ -268,7 +268,7 @@ OPERATIONS: dict[str, OperationRules] = {
         planner=plan_stop,
         target=with_stopped,
         deadline_minutes=5,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Stop a member of {name}", name=name),
         watch_label=say("Watch the member stop"),
         success=say("The member is stopped. The panel will not restart it."),
@@ -277,9 +277,9 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "start": OperationRules(
         planner=plan_start,
-        target=about,
+        target=with_target_members,
         deadline_minutes=10,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Start a member of {name}", name=name),
         watch_label=say("Watch the member start"),
         success=say("The member is serving."),
@@ -288,9 +288,9 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "restart": OperationRules(
         planner=plan_restart,
-        target=about,
+        target=with_target_members,
         deadline_minutes=10,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restart members of {name}", name=name),
         watch_label=say("Watch the restart"),
         success=say("All restarted members are serving again."),
@@ -301,48 +301,48 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "configure": OperationRules(
         planner=plan_configure,
-        target=configured,
+        target=with_new_settings,
         deadline_minutes=60,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Change the options of {name}", name=name),
         watch_label=say("Watch the members restart"),
         success=say("All members have the new options."),
         has_data=True,
-        rollback=_OPTIONS_BACK,
+        rollback=_OPTIONS_ROLLBACK,
         progress_message=say("Members with the new options: {done} of {total}."),
         pauses_health_checks=False,
     ),
     "upgrade": OperationRules(
         planner=plan_upgrade,
-        target=upgraded,
+        target=with_requested_version,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Upgrade {name}", name=name),
         watch_label=say("Watch the upgrade"),
         success=say("All members run the new version."),
         has_data=True,
-        rollback=_VERSION_BACK,
+        rollback=_VERSION_ROLLBACK,
         progress_message=say("Members on the new version: {done} of {total}."),
         pauses_health_checks=False,
     ),
     "downgrade": OperationRules(
         planner=plan_downgrade,
-        target=upgraded,
+        target=with_requested_version,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Downgrade {name}", name=name),
         watch_label=say("Watch the downgrade"),
         success=say("All members run the older version."),
         has_data=True,
-        rollback=replace(_VERSION_BACK, planner=plan_no_downgrade),
+        rollback=replace(_VERSION_ROLLBACK, planner=plan_downgrade_rollback),
         progress_message=say("Members on the older version: {done} of {total}."),
         pauses_health_checks=False,
     ),
     "compact": OperationRules(
         planner=plan_compact,
-        target=about,
+        target=with_target_members,
         deadline_minutes=10,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Compact {name}", name=name),
         watch_label=say("Watch the compaction"),
         success=say("Old revisions were compacted."),
@@ -350,9 +350,9 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "defragment": OperationRules(
         planner=plan_defragment,
-        target=about,
+        target=with_target_members,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Defragment {name}", name=name),
         watch_label=say("Watch the defragmentation"),
         success=say("All members are defragmented."),
@@ -361,9 +361,9 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "clear_alarms": OperationRules(
         planner=plan_clear_alarms,
-        target=about,
+        target=with_target_members,
         deadline_minutes=5,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Clear the alarms of {name}", name=name),
         watch_label=say("Watch the alarms being cleared"),
         success=say("The cluster accepts writes again."),
@@ -371,9 +371,9 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "free_space": OperationRules(
         planner=plan_free_space,
-        target=about,
+        target=with_target_members,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Compact and defragment {name}", name=name),
         watch_label=say("Watch the compaction and defragmentation"),
         success=say("The database is compacted and defragmented, and accepts writes."),
@@ -384,7 +384,7 @@ OPERATIONS: dict[str, OperationRules] = {
         planner=plan_clean_up,
         target=with_old_data_of,
         deadline_minutes=10,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Remove old data of {name}", name=name),
         watch_label=say("Watch the clean-up"),
         success=say("The old data is removed."),
@@ -394,7 +394,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "snapshot": OperationRules(
         planner=plan_snapshot,
         deadline_minutes=60,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Take a snapshot of {name}", name=name),
         watch_label=say("Watch the snapshot"),
         success=say("The snapshot is complete."),
@@ -402,10 +402,10 @@ OPERATIONS: dict[str, OperationRules] = {
         pauses_health_checks=False,
     ),
     "prove": OperationRules(
-        planner=plan_proof,
+        planner=plan_verification,
         target=with_snapshot,
         deadline_minutes=60,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Verify a snapshot of {name}", name=name),
         watch_label=say("Watch the verification"),
         success=say("The snapshot can be restored."),
@@ -414,29 +414,29 @@ OPERATIONS: dict[str, OperationRules] = {
     ),
     "restore": OperationRules(
         planner=plan_restore,
-        target=restored,
+        target=with_restore,
         deadline_minutes=120,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Restore {name}", name=name),
         watch_label=say("Watch the restore"),
         success=say("The cluster serves the restored data."),
         has_data=True,
-        rollback=_DATA_BACK,
+        rollback=_RESTORE_ROLLBACK,
     ),
     "recover": OperationRules(
         planner=plan_recovery,
-        target=recovered,
+        target=with_recovery,
         deadline_minutes=180,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Recover {name}", name=name),
         watch_label=say("Watch the recovery"),
         success=say("The cluster is recovered and accepts writes."),
         has_data=True,
-        rollback=_DATA_BACK,
+        rollback=_RESTORE_ROLLBACK,
     ),
 }
 
 
-def kinds(rule: Callable[[OperationRules], bool]) -> tuple[str, ...]:
+def select_kinds(rule: Callable[[OperationRules], bool]) -> tuple[str, ...]:
     """The kinds of which a rule holds."""
     return tuple(kind for kind, rules in OPERATIONS.items() if rule(rules))

@@ -4,32 +4,34 @@ from collections.abc import Iterator, Mapping
 
 from clusters.core.container_settings import ContainerChanges, with_settings
 from clusters.core.errors import Problem
-from clusters.core.option_values import Value, set_values
+from clusters.core.option_values import Value, without_default_zeros
 from clusters.core.options import (
     DEFAULT_ELECTION,
     DEFAULT_HEARTBEAT,
     option_problems,
 )
 from clusters.core.releases import Version
-from clusters.core.sizes import in_unit, unit
+from clusters.core.sizes import format_in_unit, get_unit_name
 from clusters.core.space import DEFAULT_QUOTA
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
 Options = Mapping[str, Value]
 # What somebody wants to change; None is etcd's own default.
-Changes = Mapping[str, Value | None]
+OptionChanges = Mapping[str, Value | None]
 
 QUOTA = "quota_backend_bytes"
 
 
-def changed(now: Options, changes: Changes) -> dict[str, Value]:
+def apply_option_changes(now: Options, changes: OptionChanges) -> dict[str, Value]:
     """All options of the cluster afterwards."""
     whole = {**now, **changes}
-    return set_values({n: value for n, value in whole.items() if value is not None})
+    return without_default_zeros(
+        {n: value for n, value in whole.items() if value is not None}
+    )
 
 
-def rounds(now: Options, then: Options) -> tuple[Options, ...]:
+def plan_option_rounds(now: Options, then: Options) -> tuple[Options, ...]:
     """The options that all members get one after the other, one set each round.
 
     While members differ, none may wait less long for a heartbeat than the others take
@@ -52,11 +54,11 @@ def rounds(now: Options, then: Options) -> tuple[Options, ...]:
     return between, then
 
 
-def change_problems(
-    spec: ClusterSpec, changes: Changes, container: ContainerChanges, db_size: int
+def option_change_problems(
+    spec: ClusterSpec, changes: OptionChanges, container: ContainerChanges, db_size: int
 ) -> Iterator[Problem]:
     """Of a change of options, for a database of so many bytes."""
-    then = changed(spec.options, changes)
+    then = apply_option_changes(spec.options, changes)
     if then == dict(spec.options) and with_settings(spec, container) == spec:
         text = say("The cluster already has these options.")
         yield Problem(field="options", code="options_unchanged", text=text)
@@ -72,8 +74,8 @@ def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:
         text = say(
             "The database size is {size} {unit}: with this quota, etcd would refuse "
             "all writes. Choose a larger quota, or compact and defragment first.",
-            size=in_unit(db_size, db_size),
-            unit=unit(db_size),
+            size=format_in_unit(db_size, db_size),
+            unit=get_unit_name(db_size),
         )
         yield Problem(field=f"options.{QUOTA}", code="quota_below_data", text=text)
 

@@ -5,9 +5,9 @@ Compose files are read more strictly, as etcd reads them (`option_values`).
 """
 
 from clusters.core import quantities
-from clusters.core.option_values import Value, read_value
+from clusters.core.option_values import Value, parse_flag_value
 from clusters.core.options import OPTIONS, Option, OptionKind
-from clusters.core.retention import wrong_retention
+from clusters.core.retention import retention_format_error
 
 _BOOLEANS = {
     **dict.fromkeys(("true", "yes", "on"), True),
@@ -30,7 +30,7 @@ def option_value(name: str, value: Value) -> Value:
     if option is None or not isinstance(value, str):
         return value
     parsed = _parse(option, value.strip())
-    return read_value(option, value) if parsed is None else parsed
+    return parse_flag_value(option, value) if parsed is None else parsed
 
 
 def format_option(name: str, value: Value) -> str:
@@ -65,7 +65,7 @@ def _integer(option: Option, text: str) -> int | None:
 
 def _retention(text: str) -> str | None:
     """etcd has no unit above hours. What a bare number means depends on the mode."""
-    if wrong_retention(text) is None:
+    if retention_format_error(text) is None:
         return text
     if (number := quantities.parse_integer(text)) is not None:
         return str(number)

@@ -11,29 +11,29 @@ from clusters.core.options import OPTIONS, Option, OptionKind
 
 Value = str | int | bool
 
-_TRUTH = {
+_BOOLEANS = {
     **dict.fromkeys(("1", "t", "T", "TRUE", "true", "True"), True),
     **dict.fromkeys(("0", "f", "F", "FALSE", "false", "False"), False),
 }
 # No option has a longer number.
 _NUMBER = re.compile(r"[+-]?[0-9a-zA-Z_]{1,64}", re.ASCII)
 _OCTAL = re.compile(r"^([+-]?)0([0-7_]+)$")
-_LONGEST_SHOWN = 80
+_MAX_TEXT_LENGTH = 80
 
 
-def read_value(option: Option, written: str) -> Value:
+def parse_flag_value(option: Option, written: str) -> Value:
     """What cannot be read stays as it is: the rules of options say what is wrong."""
     written = written.strip()
     if option.kind == OptionKind.BOOLEAN:
-        return _TRUTH.get(written, written[:_LONGEST_SHOWN])
+        return _BOOLEANS.get(written, written[:_MAX_TEXT_LENGTH])
     if option.kind == OptionKind.INTEGER:
-        number = _whole_number(written)
+        number = _parse_integer(written)
         if number is not None:
             return number
-    return written[:_LONGEST_SHOWN]
+    return written[:_MAX_TEXT_LENGTH]
 
 
-def _whole_number(written: str) -> int | None:
+def _parse_integer(written: str) -> int | None:
     """`10000`, `10_000`, `0x10`; after a zero alone the digits are octal."""
     if not _NUMBER.fullmatch(written):
         return None
@@ -43,7 +43,7 @@ def _whole_number(written: str) -> int | None:
         return None
 
 
-def set_values(values: Mapping[str, Value]) -> dict[str, Value]:
+def without_default_zeros(values: Mapping[str, Value]) -> dict[str, Value]:
     """Without those that say "as etcd does" by a zero."""
     return {
         name: value

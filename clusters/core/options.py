@@ -11,7 +11,7 @@ from enum import StrEnum
 from clusters.core.errors import Problem
 from clusters.core.quantities import format_size
 from clusters.core.releases import Version
-from clusters.core.retention import retention_problems, wrong_retention
+from clusters.core.retention import retention_format_error, retention_problems
 from clusters.core.text import Text, say
 
 GIB = 1024**3
@@ -180,7 +180,7 @@ def option_problems(
         text = (
             _unknown(name)
             if option is None
-            else _not_of(version, option) or _wrong(option, value)
+            else _version_error(version, option) or _value_error(option, value)
         )
         if text:
             yield Problem(field=f"options.{name}", code="option_invalid", text=text)
@@ -196,7 +196,7 @@ def _unknown(name: str) -> Text:
     )
 
 
-def _not_of(version: Version | None, option: Option) -> Text | None:
+def _version_error(version: Version | None, option: Option) -> Text | None:
     """Why a release has no such flag."""
     if version is None:
         return None
@@ -215,24 +215,24 @@ def _not_of(version: Version | None, option: Option) -> Text | None:
     return None
 
 
-def _wrong(option: Option, value: object) -> Text | None:
+def _value_error(option: Option, value: object) -> Text | None:
     match option.kind:
         case OptionKind.INTEGER:
-            return _wrong_integer(option, value)
+            return _integer_error(option, value)
         case OptionKind.BOOLEAN:
             return None if isinstance(value, bool) else say("Use true or false.")
         case OptionKind.CHOICE:
             good = value in option.choices
-            return None if good else _choose(option)
+            return None if good else _choice_error(option)
         case OptionKind.RETENTION:
-            return wrong_retention(value)
+            return retention_format_error(value)
 
 
-def _choose(option: Option) -> Text:
+def _choice_error(option: Option) -> Text:
     return say("Choose one of: {names}.", names=", ".join(option.choices))
 
 
-def _wrong_integer(option: Option, value: object) -> Text | None:
+def _integer_error(option: Option, value: object) -> Text | None:
     if type(value) is int and (
         option.low <= value <= option.high or value in option.special_values
     ):

@@ -4,14 +4,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Self
 
-from clusters.core.adoption import DAYS_KEPT, Found
-from clusters.core.concern import Code, Concern
+from clusters.core.adoption import UNUSED_VOLUME_DAYS, FoundResources
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.labels import spec_hash
 from clusters.core.operations import OPERATIONS
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 
-CODE = Code.DEFINITION_OUTDATED.value
+CODE = IssueCode.DEFINITION_OUTDATED.value
 CAUSE = say(
     "The cluster has changes that the panel has no record of. This happens when the "
     "panel is restored from a backup, or when a copy of it manages the same cluster."
@@ -20,14 +20,14 @@ ADVICE = say(
     "Adopt the running members on the cluster's page, or with adopt-members. Until "
     "then the panel does not repair or reconfigure this cluster."
 )
-CONCERN = Concern(code=Code.DEFINITION_OUTDATED, what=CAUSE, do=ADVICE)
+OUTDATED_ISSUE = HealthIssue(code=IssueCode.DEFINITION_OUTDATED, what=CAUSE, do=ADVICE)
 # Operations that only read.
 ALWAYS_ALLOWED = frozenset({"snapshot", "prove"})
 _SETTINGS = ("version", "image", "memory", "cpus", "bind_address", "network")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Outdated:
+class OutdatedDefinition:
     """The result of comparing one `generation` of a definition with the hosts.
 
     `spec` and `cluster_id` describe what runs. `unrecorded` has the IDs of instances
@@ -79,32 +79,35 @@ class Outdated:
         )
 
 
-def differences(
-    defined: ClusterSpec, running: ClusterSpec, found: Found, known_id: str
+def describe_differences(
+    defined: ClusterSpec, running: ClusterSpec, found: FoundResources, known_id: str
 ) -> Iterator[Text]:
     """One sentence for each difference."""
     for member in running.members:
-        yield from _of_member(defined, running, member, found)
+        yield from _member_differences(defined, running, member, found)
     names = {member.name for member in running.members}
     for member in defined.members:
         if member.name not in names:
             yield say("{name} is no longer a member.", name=member.name)
     if found.cluster_id not in {"", known_id}:
-        yield _changed(say("The cluster ID"), found.cluster_id, known_id)
+        yield _difference(say("The cluster ID"), found.cluster_id, known_id)
     before, now = _settings(defined), _settings(running)
     for name in sorted(before.keys() | now.keys()):
         if before.get(name) != now.get(name):
-            yield _changed(name, now.get(name, ""), before.get(name, ""))
+            yield _difference(name, now.get(name, ""), before.get(name, ""))
     if running.old_data:
         yield say(
             "Unused volumes are deleted {days} days after the adoption: {names}.",
-            days=DAYS_KEPT,
+            days=UNUSED_VOLUME_DAYS,
             names=", ".join(old.volume for old in running.old_data),
         )
 
 
-def _of_member(
-    defined: ClusterSpec, running: ClusterSpec, member: MemberSpec, found: Found
+def _member_differences(
+    defined: ClusterSpec,
+    running: ClusterSpec,
+    member: MemberSpec,
+    found: FoundResources,
 ) -> Iterator[Text]:
     name, volume = member.name, running.volume(member)
     before = next((m for m in defined.members if m.name == name), None)
@@ -121,12 +124,12 @@ def _of_member(
         )
     elif volume != defined.volume(before):
         what = say("The volume of {name}", name=name)
-        yield _changed(what, volume, defined.volume(before))
+        yield _difference(what, volume, defined.volume(before))
     elif name in found.members and not found.members[name].is_recorded:
         yield say("{name} was recreated.", name=name)
     if _location(member) != _location(before):
         what = say("The location of {name}", name=name)
-        yield _changed(what, _location(member), _location(before))
+        yield _difference(what, _location(member), _location(before))
 
 
 def _location(member: MemberSpec) -> str:
@@ -141,7 +144,7 @@ def _settings(spec: ClusterSpec) -> dict[str, str]:
     }
 
 
-def _changed(what: Text | str, now: str, before: str) -> Text:
+def _difference(what: Text | str, now: str, before: str) -> Text:
     unset = say("not set")
     return say(
         "{what} is {now} (in the configuration: {before}).",

@@ -60,6 +60,6 @@ _ROWS = (
         max_length=500,
     ),
 )
-PLACE_FIELDS = {row.name: row for row in _ROWS}
+DESTINATION_FIELDS = {row.name: row for row in _ROWS}
 # They come from files on a command line, and are never shown.
 SECRET_FIELDS = ("secret_key", "passphrase")

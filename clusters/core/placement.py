@@ -11,12 +11,12 @@ from clusters.core.capabilities import HostCapabilities
 from clusters.core.default_host import no_host_problems
 from clusters.core.errors import Problem
 from clusters.core.host_rules import (
-    mixed_hosts,
-    published_beyond,
-    unknown_host,
-    unusable_host,
+    exposed_address_problem,
+    mixed_hosts_problem,
+    unknown_host_problem,
+    unusable_host_problems,
 )
-from clusters.core.request import ClusterRequest, HostOffer, capabilities_of
+from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
 from clusters.core.text import Text, say
 from clusters.core.topology import FIRST_PORT, LAST_PORT
 
@@ -24,7 +24,7 @@ _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
 
 
 def placement_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     """Everything wrong with where members are to run and be reached."""
     yield from _host_problems(request, offers)
@@ -32,7 +32,7 @@ def placement_problems(
     yield from _port_problems(request, offers)
 
 
-def hosts_in_turn(request: ClusterRequest) -> tuple[str, ...]:
+def unique_hosts(request: ClusterRequest) -> tuple[str, ...]:
     """The hosts that members go to, one after the other and round again."""
     return tuple(dict.fromkeys(request.hosts))
 
@@ -47,28 +47,28 @@ def _problem(field: str, code: str, text: Text) -> Problem:
 
 
 def _host_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     if not request.hosts:
         yield from no_host_problems(offers)
         yield from _usable_problems(tuple(offers.values()))
         return
-    names = hosts_in_turn(request)
+    names = unique_hosts(request)
     for name in names:
         if name not in offers:
-            yield unknown_host(name, offers)
+            yield unknown_host_problem(name, offers)
     chosen = [offers[name] for name in names if name in offers]
     yield from _usable_problems(chosen)
     kinds = {offer.kind for offer in chosen}
     if len(kinds) > 1:
-        yield mixed_hosts()
+        yield mixed_hosts_problem()
     yield from _process_problems(request, capabilities_of(chosen))
     yield from _network_problems(request, chosen)
 
 
-def _usable_problems(chosen: Sequence[HostOffer]) -> Iterator[Problem]:
+def _usable_problems(chosen: Sequence[HostCandidate]) -> Iterator[Problem]:
     for offer in chosen:
-        yield from unusable_host(offer)
+        yield from unusable_host_problems(offer)
 
 
 def _process_problems(
@@ -86,7 +86,7 @@ def _process_problems(
 
 
 def _network_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer]
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     if request.network and not is_object_name(request.network):
         text = say("Use letters, digits, dots, hyphens and underscores.")
@@ -111,13 +111,13 @@ def _address_problems(request: ClusterRequest) -> Iterator[Problem]:
         text = say("Use an IPv4 address.")
         yield _problem("bind_address", "address_invalid", text)
     elif not address.is_loopback:
-        yield published_beyond(str(address), "bind_address")
+        yield exposed_address_problem(str(address), "bind_address")
 
 
 def _port_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    hosts = hosts_in_turn(request) or ("",)
+    hosts = unique_hosts(request) or ("",)
     first_named: dict[tuple[str, int], str] = {}
     for field, ports in (
         ("client_ports", request.client_ports),
@@ -135,19 +135,21 @@ def _port_problems(
             host = hosts[index % len(hosts)]
             yield from _one_port_problems(field, port, offers.get(host))
             if (host, port) in first_named:
-                text = _twice(port, same_list=first_named[host, port] == field)
+                text = _duplicate_port_message(
+                    port, same_list=first_named[host, port] == field
+                )
                 yield _problem(field, "port_twice", text)
             first_named.setdefault((host, port), field)
 
 
-def _twice(port: int, *, same_list: bool) -> Text:
+def _duplicate_port_message(port: int, *, same_list: bool) -> Text:
     if same_list:
         return say("Port {port} is listed twice.", port=port)
     return say("Port {port} is used as both a client port and a peer port.", port=port)
 
 
 def _one_port_problems(
-    field: str, port: int, offer: HostOffer | None
+    field: str, port: int, offer: HostCandidate | None
 ) -> Iterator[Problem]:
     if not FIRST_PORT <= port <= LAST_PORT:
         text = say(

@@ -7,21 +7,21 @@ from typing import Any
 
 from clusters.core.addresses import url_problem
 from clusters.core.errors import Problem
-from clusters.core.names import is_label
-from clusters.core.rules import label_rule
+from clusters.core.names import is_dns_label
+from clusters.core.rules import dns_label_message
 from clusters.core.text import Text, say
 
 BUCKET = "s3://"
-LEAST_PASSPHRASE = 8
+MIN_PASSPHRASE_LENGTH = 8
 _REGION = re.compile(r"[a-z0-9][a-z0-9-]{0,60}")
 _BUCKET_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
 _FOLDER_NAME = re.compile(r"[A-Za-z0-9_.=+-]{1,200}")
 _PEM = "-----BEGIN CERTIFICATE-----"
-_HOME_REGION = "us-east-1"
+_DEFAULT_REGION = "us-east-1"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Secrets:
+class DestinationSecrets:
     """What lets the panel in, and what opens the copies."""
 
     access_key: str = ""
@@ -32,7 +32,7 @@ class Secrets:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class PlaceAddress:
+class DestinationAddress:
     """Where it is: /FOLDER, or s3://BUCKET/FOLDER at the server `endpoint`."""
 
     address: str
@@ -56,7 +56,7 @@ class PlaceAddress:
     @property
     def server(self) -> str:
         """Its URL; that of AWS when none was named."""
-        region = self.region or _HOME_REGION
+        region = self.region or _DEFAULT_REGION
         domain = "amazonaws.com.cn" if region.startswith("cn-") else "amazonaws.com"
         url = self.endpoint.rstrip("/") or f"https://s3.{region}.{domain}"
         if not self.virtual_host:
@@ -67,42 +67,44 @@ class PlaceAddress:
     @property
     def home_region(self) -> str:
         """Part of each signature, also where a server knows no regions."""
-        return self.region or _HOME_REGION
+        return self.region or _DEFAULT_REGION
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class PlaceRequest:
+class DestinationRequest:
     """A new place, as somebody has asked for it."""
 
     name: str
-    where: PlaceAddress
-    secrets: Secrets
+    where: DestinationAddress
+    secrets: DestinationSecrets
 
 
-def request_of(said: Mapping[str, Any]) -> PlaceRequest:
+def build_destination_request(said: Mapping[str, Any]) -> DestinationRequest:
     """By the names of its fields, as each door has them."""
     where = ("address", "endpoint", "region", "virtual_host", "ca")
     secrets = ("access_key", "secret_key", "passphrase")
-    return PlaceRequest(
+    return DestinationRequest(
         name=said["name"],
-        where=PlaceAddress(**{name: said[name] for name in where}),
-        secrets=Secrets(**{name: said[name] for name in secrets}),
+        where=DestinationAddress(**{name: said[name] for name in where}),
+        secrets=DestinationSecrets(**{name: said[name] for name in secrets}),
     )
 
 
-def place_problems(request: PlaceRequest) -> Iterator[Problem]:
+def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
     """Everything that can be told without a look at the place."""
     where, secrets = request.where, request.secrets
-    if not is_label(request.name):
-        yield _problem("name", "name_invalid", label_rule())
+    if not is_dns_label(request.name):
+        yield _problem("name", "name_invalid", dns_label_message())
     yield from _bucket_problems(where) if where.is_bucket else _folder_problems(where)
     yield from key_problems(where, secrets)
-    if secrets.passphrase and len(secrets.passphrase) < LEAST_PASSPHRASE:
-        text = say("Use at least {least} characters.", least=LEAST_PASSPHRASE)
+    if secrets.passphrase and len(secrets.passphrase) < MIN_PASSPHRASE_LENGTH:
+        text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
         yield _problem("passphrase", "passphrase_short", text)
 
 
-def key_problems(where: PlaceAddress, secrets: Secrets) -> Iterator[Problem]:
+def key_problems(
+    where: DestinationAddress, secrets: DestinationSecrets
+) -> Iterator[Problem]:
     """A bucket is only asked with a key: without one, some clients ask the cloud."""
     given = {"access_key": secrets.access_key, "secret_key": secrets.secret_key}
     for name, value in given.items():
@@ -114,7 +116,7 @@ def key_problems(where: PlaceAddress, secrets: Secrets) -> Iterator[Problem]:
             yield _problem(name, "key_invalid", text)
 
 
-def _folder_problems(where: PlaceAddress) -> Iterator[Problem]:
+def _folder_problems(where: DestinationAddress) -> Iterator[Problem]:
     parts = where.address.split("/")
     if not where.address.startswith("/") or not where.address.isprintable():
         text = say(
@@ -131,7 +133,7 @@ def _folder_problems(where: PlaceAddress) -> Iterator[Problem]:
             yield _problem(name, "only_for_buckets", text)
 
 
-def _bucket_problems(where: PlaceAddress) -> Iterator[Problem]:
+def _bucket_problems(where: DestinationAddress) -> Iterator[Problem]:
     if not _BUCKET_NAME.fullmatch(where.bucket):
         text = say(
             "The name of a bucket has 3 to 63 lowercase letters, digits, dots and "

@@ -8,12 +8,12 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.topology import free_block
 
 
-def may_move(request: ClusterRequest) -> bool:
+def can_reallocate_ports(request: ClusterRequest) -> bool:
     """Ports that a person named stay; those the panel chose may change."""
     return not (request.client_ports and request.peer_ports)
 
 
-def move(
+def reallocate_ports(
     spec: ClusterSpec, request: ClusterRequest, taken: Mapping[str, Collection[int]]
 ) -> ClusterSpec | None:
     """The same definition on the next free block of each host that is named in
@@ -25,13 +25,13 @@ def move(
         if block is None:
             return None
         members = [
-            _moved(member, request, pair) if member.host == host else member
+            _with_ports(member, request, pair) if member.host == host else member
             for member, pair in zip(members, block, strict=True)
         ]
     return replace(spec, members=tuple(members))
 
 
-def _moved(
+def _with_ports(
     member: MemberSpec, request: ClusterRequest, pair: tuple[int, int]
 ) -> MemberSpec:
     client, peer = pair

@@ -8,7 +8,7 @@ from clusters.core.snapshots import Manifest
 from clusters.core.text import Text, say
 
 
-def proof_of(
+def build_verification(
     taken: Manifest,
     told: Mapping[str, int],
     *,
@@ -38,10 +38,10 @@ def proof_of(
     }
 
 
-def judged_proof(taken: Manifest) -> Outcome:
+def verification_outcome(taken: Manifest) -> Outcome:
     """How a trial ended, by what it has left beside the snapshot."""
     if taken.is_verified:
-        return Done(message=in_words(taken))
+        return Done(message=describe_verification(taken))
     return Failed(
         code="snapshot_differs",
         why=_difference(taken),
@@ -64,7 +64,7 @@ def _difference(taken: Manifest) -> Text:
     )
 
 
-def in_words(taken: Manifest) -> Text:
+def describe_verification(taken: Manifest) -> Text:
     """What was compared, so that nobody takes it for more."""
     if not taken.proof:
         return say("not verified yet")

@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Self
 
-KEPT_AS = "reached"
+WATERMARK_KEY = "reached"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Reached:
+class RevisionWatermark:
     """The highest revision and when it was last reported; the lower one that followed,
     and when.
 
@@ -28,10 +28,10 @@ class Reached:
     @classmethod
     def from_facts(cls, facts: Mapping[str, Any]) -> Self:
         """As it is kept among the facts of a cluster."""
-        return cls(**facts.get(KEPT_AS, {}))
+        return cls(**facts.get(WATERMARK_KEY, {}))
 
     def as_facts(self) -> dict[str, Any]:
-        return {KEPT_AS: asdict(self)}
+        return {WATERMARK_KEY: asdict(self)}
 
     @property
     def went_back(self) -> bool:

@@ -3,7 +3,9 @@
 from clusters.core.text import Text, say, say_count
 
 
-def saved(member: str, taken_at: str, keys: int, revision: int) -> Text:
+def describe_recovered_data(
+    member: str, taken_at: str, keys: int, revision: int
+) -> Text:
     """Where the data comes from: a member, or else a snapshot."""
     if member:
         return say(
@@ -22,7 +24,7 @@ def saved(member: str, taken_at: str, keys: int, revision: int) -> Text:
     )
 
 
-def missing(count: int | None, seen_at: str) -> Text:
+def describe_missing_writes(count: int | None, seen_at: str) -> Text:
     """How many writes are gone that the panel knew of; None: it cannot tell."""
     if count is None:
         return say("Writes made just before the failure may be missing.")

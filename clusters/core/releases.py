@@ -45,7 +45,7 @@ class Version:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Line:
+class MinorRelease:
     """One minor line of releases."""
 
     newest: Version
@@ -68,16 +68,16 @@ class Advisory:
         return self.first <= version <= self.last
 
 
-LINES: dict[tuple[int, int], Line] = {
-    (3, 4): Line(
+MINOR_RELEASES: dict[tuple[int, int], MinorRelease] = {
+    (3, 4): MinorRelease(
         newest=Version(3, 4, 45), security_floor=None, end_of_life="2026-06-01"
     ),
-    (3, 5): Line(newest=Version(3, 5, 36), security_floor=Version(3, 5, 33)),
-    (3, 6): Line(newest=Version(3, 6, 17), security_floor=Version(3, 6, 14)),
-    (3, 7): Line(newest=Version(3, 7, 4), security_floor=Version(3, 7, 1)),
+    (3, 5): MinorRelease(newest=Version(3, 5, 36), security_floor=Version(3, 5, 33)),
+    (3, 6): MinorRelease(newest=Version(3, 6, 17), security_floor=Version(3, 6, 14)),
+    (3, 7): MinorRelease(newest=Version(3, 7, 4), security_floor=Version(3, 7, 1)),
 }
 
-NEWEST = max(line.newest for line in LINES.values())
+NEWEST = max(line.newest for line in MINOR_RELEASES.values())
 
 ADVISORIES: tuple[Advisory, ...] = (
     Advisory(
@@ -130,22 +130,24 @@ def known_version(text: str) -> Version | None:
     and it is often the one with the security fix.
     """
     version = Version.parse(text)
-    return version if version and version.major_minor in LINES else None
+    return version if version and version.major_minor in MINOR_RELEASES else None
 
 
 def newest_known(version: Version) -> Version | None:
     """The newest release of the same line that this panel knows, when it is older."""
-    line = LINES.get(version.major_minor)
+    line = MINOR_RELEASES.get(version.major_minor)
     return line.newest if line and line.newest < version else None
 
 
-def advisories(version: Version) -> tuple[Advisory, ...]:
+def get_advisories(version: Version) -> tuple[Advisory, ...]:
     """What a person should know before running this release."""
-    return tuple(a for a in ADVISORIES if a.covers(version)) + _age(version)
+    return tuple(a for a in ADVISORIES if a.covers(version)) + _support_advisories(
+        version
+    )
 
 
-def _age(version: Version) -> tuple[Advisory, ...]:
-    line = LINES.get(version.major_minor)
+def _support_advisories(version: Version) -> tuple[Advisory, ...]:
+    line = MINOR_RELEASES.get(version.major_minor)
     if line is None:
         return ()
     if line.end_of_life:

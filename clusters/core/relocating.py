@@ -8,9 +8,9 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from clusters.core.newcomers import newcomers
+from clusters.core.newcomers import allocate_members
 from clusters.core.plan.definition import with_member
-from clusters.core.request import HostOffer
+from clusters.core.request import HostCandidate
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, MemberSpec
 
 
@@ -25,7 +25,7 @@ class Relocation:
 
     spec: ClusterSpec
     unreachable: Collection[str]
-    candidates: Mapping[str, HostOffer]
+    candidates: Mapping[str, HostCandidate]
     hosts: Sequence[str] = ()
     connected: Collection[str] = ()
     machines: Mapping[str, str] = field(default_factory=dict)
@@ -71,7 +71,7 @@ class Relocation:
         return self.usable
 
 
-def relocated(asked: Relocation) -> ClusterSpec:
+def relocate_members(asked: Relocation) -> ClusterSpec:
     """The definition with each member where it is to run.
 
     They go to the hosts that were named in turn; without any, to those with the fewest
@@ -81,17 +81,19 @@ def relocated(asked: Relocation) -> ClusterSpec:
     spec, offers = asked.spec, dict(asked.candidates)
     load = Counter(m.host for m in spec.peers if m.host in asked.remaining_hosts)
     for number, member in enumerate(asked.moving_members):
-        host = _host(asked, number, load)
+        host = _choose_host(asked, number, load)
         load[host] += 1
-        moved = _moved(spec, member, host, offers)
+        moved = _move_member(spec, member, host, offers)
         spec = with_member(spec, moved)
         pair = moved.client_port, moved.peer_port
         leased = {**offers[host].leased, **dict.fromkeys(pair, spec.name)}
         offers[host] = replace(offers[host], leased=leased)
-    return replace(spec, bind_address=published_at(asked, spec) or spec.bind_address)
+    return replace(
+        spec, bind_address=relocated_bind_address(asked, spec) or spec.bind_address
+    )
 
 
-def published_at(asked: Relocation, then: ClusterSpec) -> str | None:
+def relocated_bind_address(asked: Relocation, then: ClusterSpec) -> str | None:
     """The address at which the members are published `then`: one of the machine that
     they run on. None when they would need several."""
     now = {asked.machines.get(host, "") for host in then.hosts}
@@ -105,7 +107,7 @@ def published_at(asked: Relocation, then: ClusterSpec) -> str | None:
     return bound if bound in known else now.pop() or LOOPBACK
 
 
-def _host(asked: Relocation, number: int, load: Counter[str]) -> str:
+def _choose_host(asked: Relocation, number: int, load: Counter[str]) -> str:
     if asked.hosts:
         return asked.hosts[number % len(asked.hosts)]
     if asked.shares_bridge and load:
@@ -119,22 +121,27 @@ def _host(asked: Relocation, number: int, load: Counter[str]) -> str:
     return min(asked.eligible_hosts, key=rank)
 
 
-def _moved(
-    spec: ClusterSpec, member: MemberSpec, host: str, offers: Mapping[str, HostOffer]
+def _move_member(
+    spec: ClusterSpec,
+    member: MemberSpec,
+    host: str,
+    offers: Mapping[str, HostCandidate],
 ) -> MemberSpec:
-    found = newcomers(spec, 1, offers, hosts=(host,), name=member.name)[0]
+    found = allocate_members(spec, 1, offers, hosts=(host,), name=member.name)[0]
     moved = replace(
         member,
         host=host,
         # An address of the cluster's own network is free on another engine.
         address=member.address if spec.owns_network else found.address,
     )
-    if _are_free(spec, member, offers[host]):
+    if _ports_are_free(spec, member, offers[host]):
         return moved
     return replace(moved, client_port=found.client_port, peer_port=found.peer_port)
 
 
-def _are_free(spec: ClusterSpec, member: MemberSpec, offer: HostOffer) -> bool:
+def _ports_are_free(
+    spec: ClusterSpec, member: MemberSpec, offer: HostCandidate
+) -> bool:
     """Whether nobody else was lent the ports of a member on the machine of a host."""
     others = {port for port, who in offer.leased.items() if who != spec.name}
     for other in spec.members:

@@ -9,7 +9,7 @@ from clusters.core.text import Text, say
 from clusters.core.topology import quorum
 
 # By line, the first release that adds a member while another one is down.
-_ADDS_BESIDE_DEAD = {(3, 5): Version(3, 5, 30), (3, 6): Version(3, 6, 11)}
+_ADDS_WHILE_DOWN_SINCE = {(3, 5): Version(3, 5, 30), (3, 6): Version(3, 6, 11)}
 FIELD = "member"
 
 
@@ -38,8 +38,8 @@ def replace_problems(
             ),
         )
     elif len(others) - len(down) < quorum(len(others)):
-        yield _problem("breaks_quorum", _no_quorum(others, down))
-    elif down and not adds_beside_dead(spec.version):
+        yield _problem("breaks_quorum", _no_quorum_message(others, down))
+    elif down and not can_add_while_member_down(spec.version):
         yield _problem(
             "other_member_down",
             say(
@@ -58,7 +58,7 @@ def replace_problems(
         yield _problem("member_not_lost", text, can_accept=True)
 
 
-def _no_quorum(others: Collection[MemberSpec], down: Collection[str]) -> Text:
+def _no_quorum_message(others: Collection[MemberSpec], down: Collection[str]) -> Text:
     """With the way out: what still serves has the data."""
     count = say(
         "{serving} of {voters} other members serving, {needed} needed.",
@@ -77,11 +77,11 @@ def _no_quorum(others: Collection[MemberSpec], down: Collection[str]) -> Text:
     return say("{first} {then}", first=count, then=then)
 
 
-def adds_beside_dead(version: str) -> bool:
+def can_add_while_member_down(version: str) -> bool:
     release = Version.parse(version)
     if release is None or release.major_minor < (3, 5):
         return False
-    return release >= _ADDS_BESIDE_DEAD.get(release.major_minor, release)
+    return release >= _ADDS_WHILE_DOWN_SINCE.get(release.major_minor, release)
 
 
 def _problem(code: str, text: Text, *, can_accept: bool = False) -> Problem:

@@ -5,7 +5,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any, Self
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
-from clusters.core.meeting import OPEN_ACCESS, StoreAccess
+from clusters.core.meeting import ANONYMOUS_ACCESS, StoreAccess
 from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
 
@@ -108,7 +108,7 @@ class ClusterRequest:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class HostOffer:
+class HostCandidate:
     """A host as the draft sees it. `leased` maps a port to the cluster that has it."""
 
     name: str
@@ -122,7 +122,7 @@ class HostOffer:
         return HostKind(self.kind).capabilities
 
 
-def capabilities_of(hosts: Iterable[HostOffer]) -> HostCapabilities:
+def capabilities_of(hosts: Iterable[HostCandidate]) -> HostCapabilities:
     """Return the capabilities of the hosts in a request that is not validated yet.
 
     Among mixed kinds, one without containers counts; with no host, Docker does.
@@ -152,7 +152,7 @@ class StoreRequest:
     accept: tuple[str, ...] = ()
     member_url: str = ""
     panel_url: str = ""
-    access: StoreAccess = OPEN_ACCESS
+    access: StoreAccess = ANONYMOUS_ACCESS
     anonymous: bool = False
 
     @property
@@ -161,7 +161,7 @@ class StoreRequest:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class StoreOffer:
+class StoreCandidate:
     """A discovery store as the draft sees it.
 
     A managed one has a host, a network, an address and a port that are published;
@@ -190,13 +190,13 @@ class StoreOffer:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Places:
+class DiscoveryResources:
     """Where members may meet: the stores by name, the public service, and the subnets
     that clusters of this panel have."""
 
-    stores: Mapping[str, StoreOffer] = field(default_factory=dict)
+    stores: Mapping[str, StoreCandidate] = field(default_factory=dict)
     public_service: str = "https://discovery.etcd.io"
     subnets: tuple[str, ...] = ()
 
 
-NOWHERE = Places()
+NO_DISCOVERY_RESOURCES = DiscoveryResources()

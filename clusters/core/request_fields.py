@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from clusters.core.addresses import LONGEST
+from clusters.core.addresses import MAX_URL_LENGTH
 from clusters.core.meeting import DnsKind, StoreProtocol
 from clusters.core.spec import LOOPBACK, BootstrapMode
 from clusters.core.text import NOTHING, Text, say
@@ -71,7 +71,7 @@ def _table(*rows: RequestField) -> dict[str, RequestField]:
     return {row.name: row for row in rows}
 
 
-def said(
+def with_field_defaults(
     rows: Mapping[str, RequestField], answers: Mapping[str, Any]
 ) -> dict[str, Any]:
     """The answers, with what counts where nothing was said."""
@@ -254,7 +254,7 @@ DISCOVERY_FIELDS = _table(
         name="url",
         label=say("Your own discovery URL"),
         help=say("Passed to every member unchanged. Replaces store and token."),
-        max_length=LONGEST,
+        max_length=MAX_URL_LENGTH,
         argument="--discovery-url",
         metavar="URL",
     ),
@@ -269,7 +269,7 @@ DISCOVERY_FIELDS = _table(
         name="service",
         label=say("Service"),
         help=say("URL of a public discovery service. Default: as in the settings."),
-        max_length=LONGEST,
+        max_length=MAX_URL_LENGTH,
         metavar="URL",
     ),
     RequestField(
@@ -376,14 +376,14 @@ EXTERNAL_STORE_FIELDS = _table(
             "URL that members connect to. For v3 several are possible, separated by "
             "commas."
         ),
-        max_length=LONGEST,
+        max_length=MAX_URL_LENGTH,
         metavar="URL",
     ),
     RequestField(
         name="panel_url",
         label=say("Address for the panel"),
         help=say("URL for the panel. Default: the same as for members."),
-        max_length=LONGEST,
+        max_length=MAX_URL_LENGTH,
         metavar="URL",
     ),
 )
@@ -416,7 +416,7 @@ STORE_FIELDS = (
 )
 
 # A bundle of CAs is long; a private key is not.
-_LONGEST_CHAIN, _LONGEST_KEY = 60_000, 20_000
+_MAX_CHAIN_LENGTH, _MAX_KEY_LENGTH = 60_000, 20_000
 
 # How the panel itself is let in (v3).
 ACCESS_FIELDS = _table(
@@ -435,19 +435,19 @@ ACCESS_FIELDS = _table(
         name="ca",
         label=say("CA certificate"),
         help=say("PEM. Default: the system's CAs."),
-        max_length=_LONGEST_CHAIN,
+        max_length=_MAX_CHAIN_LENGTH,
     ),
     RequestField(
         name="cert",
         label=say("Client certificate"),
         help=say("PEM, if the store requires one."),
-        max_length=_LONGEST_CHAIN,
+        max_length=_MAX_CHAIN_LENGTH,
     ),
     RequestField(
         name="key",
         label=say("Private key"),
         help=say("PEM. Stored encrypted, never shown again."),
-        max_length=_LONGEST_KEY,
+        max_length=_MAX_KEY_LENGTH,
     ),
     RequestField(
         name="skip_verify",

@@ -6,15 +6,20 @@ from typing import Any, Self
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.images import image_version
-from clusters.core.option_changes import QUOTA, Changes, Options, changed
+from clusters.core.option_changes import (
+    QUOTA,
+    OptionChanges,
+    Options,
+    apply_option_changes,
+)
 from clusters.core.options import OPTIONS, option_problems
 from clusters.core.releases import Version, known_version
 from clusters.core.request import ClusterRequest
-from clusters.core.sizes import in_unit, unit
+from clusters.core.sizes import format_in_unit, get_unit_name
 from clusters.core.snapshots import Manifest
 from clusters.core.space import DEFAULT_QUOTA
 from clusters.core.text import say
-from clusters.core.upgrades import image_of
+from clusters.core.upgrades import retag_image
 
 # The restore and the first start add some pages to the database.
 _QUOTA_MARGIN = 256 * 1024
@@ -28,7 +33,7 @@ class RestoreSettings:
     size: int | None = None
     client_ports: Sequence[int] = ()
     peer_ports: Sequence[int] = ()
-    options: Changes = field(default_factory=dict)
+    options: OptionChanges = field(default_factory=dict)
     raise_revision: bool = True
 
     @classmethod
@@ -50,7 +55,7 @@ class RestoreSettings:
             size=request.size if self.size is None else self.size,
             client_ports=tuple(self.client_ports),
             peer_ports=tuple(self.peer_ports),
-            options=changed(request.options, options),
+            options=apply_option_changes(request.options, options),
         )
 
     def refuse_in_place(self) -> None:
@@ -71,7 +76,7 @@ def _image_for(image: str, version: str) -> str:
     wanted = known_version(version)
     if wanted is None or image_version(image) == wanted:
         return image
-    return image_of(image, str(wanted)) or image
+    return retag_image(image, str(wanted)) or image
 
 
 def raised_quota(options: Options, snapshot_size: int) -> int | None:
@@ -97,8 +102,8 @@ def snapshot_problems(request: ClusterRequest, taken: Manifest) -> Iterator[Prob
         text = say(
             "The snapshot has {size} {unit}, which fills the quota: etcd would refuse "
             "all writes. Set the option quota_backend_bytes, for example to {quota}.",
-            size=in_unit(taken.size, taken.size),
-            unit=unit(taken.size),
+            size=format_in_unit(taken.size, taken.size),
+            unit=get_unit_name(taken.size),
             quota=str(quota),
         )
         yield Problem(field=f"options.{QUOTA}", code="quota_below_data", text=text)

@@ -11,14 +11,14 @@ from clusters.core.text import Text, say
 
 _FIELD = "options.auto_compaction_retention"
 _NUMBER = re.compile(r"[0-9]{1,18}")
-_TIME = re.compile(r"([0-9]{1,9}(\.[0-9]{1,9})?[hms]){1,3}")
+_DURATION = re.compile(r"([0-9]{1,9}(\.[0-9]{1,9})?[hms]){1,3}")
 _PART = re.compile(r"([0-9.]+)([hms])")
 _SECONDS = {"h": 3600, "m": 60, "s": 1}
 # Far less than the 292 years at which etcd's hours overflow and history is lost.
-_MOST_HOURS = 10 * 365 * 24
+_MAX_HOURS = 10 * 365 * 24
 
 
-def wrong_retention(value: object) -> Text | None:
+def retention_format_error(value: object) -> Text | None:
     """What is wrong with the value by itself."""
     seconds = _seconds(value)
     is_time = seconds is not None and (seconds == 0 or seconds >= 1)
@@ -42,13 +42,13 @@ def retention_problems(values: Mapping[str, object]) -> Iterator[Problem]:
         return
     if _is_number(value):
         seconds = float(str(value)) * _SECONDS["h"]
-    if seconds is not None and seconds > _MOST_HOURS * _SECONDS["h"]:
+    if seconds is not None and seconds > _MAX_HOURS * _SECONDS["h"]:
         text = say(
             "This would keep {hours} hours of history. The maximum is {most} hours "
             "(ten years). To keep a number of revisions instead, choose the mode "
             "revision.",
             hours=int(seconds / _SECONDS["h"]),
-            most=_MOST_HOURS,
+            most=_MAX_HOURS,
         )
         yield Problem(field=_FIELD, code="retention_too_long", text=text)
 
@@ -65,6 +65,6 @@ def _is_number(value: object) -> bool:
 
 def _seconds(value: object) -> float | None:
     """How long a time such as `1.5h` or `1h30m` is; None when it is none."""
-    if not (isinstance(value, str) and _TIME.fullmatch(value)):
+    if not (isinstance(value, str) and _DURATION.fullmatch(value)):
         return None
     return sum(float(n) * _SECONDS[unit] for n, unit in _PART.findall(value))

@@ -9,24 +9,29 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from clusters.core.aliases import alias_problems
 from clusters.core.container_settings import request_setting_problems
-from clusters.core.default_host import with_host
+from clusters.core.default_host import with_default_host
 from clusters.core.errors import Problem
 from clusters.core.images import image_problems
-from clusters.core.meeting_rules import meeting_problems
-from clusters.core.names import RESERVED, is_label
+from clusters.core.meeting_rules import discovery_problems
+from clusters.core.names import RESERVED, is_dns_label
 from clusters.core.options import option_problems
 from clusters.core.placement import placement_problems
 from clusters.core.releases import (
-    LINES,
+    MINOR_RELEASES,
     NEWEST,
     Version,
-    advisories,
+    get_advisories,
 )
-from clusters.core.request import NOWHERE, ClusterRequest, HostOffer, Places
+from clusters.core.request import (
+    NO_DISCOVERY_RESOURCES,
+    ClusterRequest,
+    DiscoveryResources,
+    HostCandidate,
+)
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import Text, say
 from clusters.core.topology import (
-    LARGEST_SIZE,
+    MAX_SIZE,
     SIZES,
     failures_survived,
     quorum,
@@ -34,14 +39,16 @@ from clusters.core.topology import (
 from clusters.core.version_choice import with_full_version
 
 _TOKEN = re.compile(r"[A-Za-z0-9._-]{1,128}")
-_LINE = re.compile(r"[vV]?(\d{1,3})\.(\d{1,3})(?!\d)", re.ASCII)
+_MINOR_VERSION = re.compile(r"[vV]?(\d{1,3})\.(\d{1,3})(?!\d)", re.ASCII)
 
 
 def request_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer], places: Places = NOWHERE
+    request: ClusterRequest,
+    offers: Mapping[str, HostCandidate],
+    places: DiscoveryResources = NO_DISCOVERY_RESOURCES,
 ) -> Iterator[Problem]:
     """Everything wrong with a request, each problem at its field."""
-    request = with_full_version(with_host(request, offers), offers)
+    request = with_full_version(with_default_host(request, offers), offers)
     yield from _name_problems(request)
     yield from _size_problems(request)
     yield from _member_name_problems(request)
@@ -55,7 +62,7 @@ def request_problems(
     yield from option_problems(request.options, Version.parse(request.version))
 
 
-def unaccepted(
+def unaccepted_problems(
     problems: Sequence[Problem], accept: Sequence[str]
 ) -> tuple[Problem, ...]:
     """The problems that stop a request: errors, and warnings nobody accepted."""
@@ -67,8 +74,8 @@ def _problem(field: str, code: str, text: Text) -> Problem:
 
 
 def _name_problems(request: ClusterRequest) -> Iterator[Problem]:
-    if not is_label(request.name):
-        yield _problem("name", "name_invalid", label_rule())
+    if not is_dns_label(request.name):
+        yield _problem("name", "name_invalid", dns_label_message())
     elif request.name in RESERVED:
         yield _problem(
             "name",
@@ -77,7 +84,7 @@ def _name_problems(request: ClusterRequest) -> Iterator[Problem]:
         )
 
 
-def label_rule() -> Text:
+def dns_label_message() -> Text:
     return say(
         "Use at most 40 characters: a-z, 0-9 and hyphens. Begin with a letter and do "
         "not end with a hyphen."
@@ -88,13 +95,15 @@ def _size_problems(request: ClusterRequest) -> Iterator[Problem]:
     size = request.size
     if size in SIZES:
         return
-    if not 1 <= size <= LARGEST_SIZE:
+    if not 1 <= size <= MAX_SIZE:
         yield _problem("size", "size_invalid", say("Choose 1, 3, 5 or 7 members."))
         return
-    yield Problem(field="size", code="size_even", text=even_size(size), can_accept=True)
+    yield Problem(
+        field="size", code="size_even", text=even_size_message(size), can_accept=True
+    )
 
 
-def even_size(size: int) -> Text:
+def even_size_message(size: int) -> Text:
     """Why an even size is a bad idea, with its numbers."""
     return say(
         "With {size} members, the quorum is {quorum} and the cluster survives no more "
@@ -121,8 +130,8 @@ def _member_name_problems(request: ClusterRequest) -> Iterator[Problem]:
         )
         yield _problem("member_names", "member_names_count", text)
     for name in names:
-        if not is_label(name):
-            text = say("“{name}”: {rule}", name=name[:60], rule=label_rule())
+        if not is_dns_label(name):
+            text = say("“{name}”: {rule}", name=name[:60], rule=dns_label_message())
             yield _problem("member_names", "member_name_invalid", text)
         elif name in RESERVED:
             text = say("“{name}” is reserved; choose another name.", name=name)
@@ -136,14 +145,16 @@ def _member_name_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 
 def _bootstrap_problems(
-    request: ClusterRequest, offers: Mapping[str, HostOffer], places: Places
+    request: ClusterRequest,
+    offers: Mapping[str, HostCandidate],
+    places: DiscoveryResources,
 ) -> Iterator[Problem]:
     modes = [mode.value for mode in BootstrapMode]
     if request.bootstrap not in modes:
         text = say("Choose one of: {names}.", names=", ".join(modes))
         yield _problem("bootstrap", "bootstrap_unknown", text)
         return
-    yield from meeting_problems(request, offers, places)
+    yield from discovery_problems(request, offers, places)
 
 
 def _token_problems(request: ClusterRequest) -> Iterator[Problem]:
@@ -157,11 +168,15 @@ def version_problems(written: str) -> Iterator[Problem]:
     if not written.strip():
         return
     version = Version.parse(written)
-    if version is None or version.major_minor not in LINES:
-        text = not_a_version(written) if version is None else _unknown_line(version)
+    if version is None or version.major_minor not in MINOR_RELEASES:
+        text = (
+            invalid_version_message(written)
+            if version is None
+            else _unsupported_version_message(version)
+        )
         yield _problem("version", "version_unknown", text)
         return
-    for advisory in advisories(version):
+    for advisory in get_advisories(version):
         if advisory.must_accept:
             yield Problem(
                 field="version",
@@ -171,20 +186,20 @@ def version_problems(written: str) -> Iterator[Problem]:
             )
 
 
-def _unknown_line(version: Version) -> Text:
+def _unsupported_version_message(version: Version) -> Text:
     return say(
         "etcd {version} is not a supported version. Newest patch of each minor "
         "version: {newest}.",
         version=str(version),
-        newest=", ".join(str(line.newest) for line in LINES.values()),
+        newest=", ".join(str(line.newest) for line in MINOR_RELEASES.values()),
     )
 
 
-def not_a_version(written: str) -> Text:
+def invalid_version_message(written: str) -> Text:
     """What to write instead of something that names no release."""
     shown = written.strip()[:40]
-    found = _LINE.match(shown)
-    line = LINES.get((int(found[1]), int(found[2]))) if found else None
+    found = _MINOR_VERSION.match(shown)
+    line = MINOR_RELEASES.get((int(found[1]), int(found[2]))) if found else None
     return say(
         "“{version}” is not a full version number. Use the form {example}, or leave "
         "it empty for the newest.",

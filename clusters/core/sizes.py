@@ -5,15 +5,15 @@ _MIB, _GIB = 1024**2, 1024**3
 DISK_NEEDED = 512 * _MIB
 
 
-def in_unit(count: int, unit_of: int) -> str:
+def format_in_unit(count: int, unit_of: int) -> str:
     """A count of bytes with one decimal at most, in the unit that suits `unit_of`."""
-    return f"{count / _unit(unit_of):.1f}".removesuffix(".0")
+    return f"{count / _unit_bytes(unit_of):.1f}".removesuffix(".0")
 
 
-def unit(count: int) -> str:
+def get_unit_name(count: int) -> str:
     """The name of that unit."""
-    return "GB" if _unit(count) == _GIB else "MB"
+    return "GB" if _unit_bytes(count) == _GIB else "MB"
 
 
-def _unit(count: int) -> int:
+def _unit_bytes(count: int) -> int:
     return _GIB if count >= _GIB else _MIB

@@ -6,7 +6,7 @@ from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 
-def snapshot_source(
+def choose_snapshot_source(
     spec: ClusterSpec,
     reports: Mapping[str, MemberReport],
     failed: Collection[str] = (),

@@ -19,7 +19,7 @@ KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
 # Below the panel's home.
 FOLDER = "snapshots"
 # In a definition, in place of a key: the one that the same operation takes.
-OWN = "own"
+OWN_SNAPSHOT = "own"
 FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
 USE_A_COPY = say(
     "If a destination has a copy, move the .db file out of the snapshot folder and "
@@ -30,7 +30,7 @@ _MAX_SEQUENCE = 999_999
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)
 
 
-class Copy(StrEnum):
+class DataComparison(StrEnum):
     """What a member held at the revision of a snapshot, beside the one that gave it."""
 
     SAME = "same"
@@ -40,7 +40,7 @@ class Copy(StrEnum):
     UNKNOWN = "unknown"
 
 
-class Reason(StrEnum):
+class SnapshotReason(StrEnum):
     """Why a snapshot was taken. It decides how long the snapshot is kept."""
 
     MANUAL = "manual"
@@ -51,7 +51,7 @@ class Reason(StrEnum):
     BEFORE_DELETE = "before_delete"
 
     @classmethod
-    def parse(cls, stored: object) -> "Reason":
+    def parse(cls, stored: object) -> "SnapshotReason":
         """A missing or unknown reason counts as manual, which never expires."""
         return next((reason for reason in cls if reason == stored), cls.MANUAL)
 
@@ -94,7 +94,7 @@ class Manifest:
     pinned: bool = False
     proof: Mapping[str, Any] = field(default_factory=dict)
     uploaded: bool = False
-    reason: Reason = Reason.MANUAL
+    reason: SnapshotReason = SnapshotReason.MANUAL
     sequence: int = 0
     keys_dropped_at: float = 0
     schedule_version: float = 0
@@ -120,7 +120,7 @@ class Manifest:
     @property
     def is_consistent(self) -> bool:
         """Nothing speaks against it: no write is missing, and nobody differs."""
-        return self.has_quorum and Copy.OTHER not in self.members.values()
+        return self.has_quorum and DataComparison.OTHER not in self.members.values()
 
     def as_json(self) -> dict[str, Any]:
         return asdict(self) | {"reason": str(self.reason)}
@@ -133,21 +133,21 @@ class Manifest:
             for one in fields(cls)
             if stored.get(one.name) is not None
         }
-        if not all(is_sound(known.get(name)) for name, is_sound in _SOUND.items()):
+        if not all(is_sound(known.get(name)) for name, is_sound in _VALIDATORS.items()):
             raise ValueError("no manifest of a snapshot")
-        known["reason"] = Reason.parse(known.get("reason"))
+        known["reason"] = SnapshotReason.parse(known.get("reason"))
         try:
             return cls(**known)
         except TypeError as error:
             raise ValueError("no manifest of a snapshot") from error
 
 
-def file_of(key: str) -> str:
+def snapshot_file_path(key: str) -> str:
     """Where its data lies below the panel's home."""
     return f"{FOLDER}/{key}.db"
 
 
-def _is_proof(said: Mapping[str, Any]) -> bool:
+def _is_valid_verification(said: Mapping[str, Any]) -> bool:
     return not said or (
         _TIME.fullmatch(str(said.get("at"))) is not None
         and all(_is_count(said.get(name)) for name in ("revision", "keys", "seconds"))
@@ -163,7 +163,7 @@ def _is_optional_time(value: object) -> bool:
 
 
 # Anybody can put a file there; these are shown, compared and searched.
-_SOUND: Mapping[str, Callable[[Any], bool]] = {
+_VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("revision", "compact_revision", "keys", "size"), _is_count),
     **dict.fromkeys(("cluster", "cluster_uuid"), lambda v: isinstance(v, str)),
     "taken_at": lambda v: isinstance(v, str) and _TIME.fullmatch(v) is not None,
@@ -174,11 +174,11 @@ _SOUND: Mapping[str, Callable[[Any], bool]] = {
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
     # Not there before the first trial.
-    "proof": lambda v: v is None or (isinstance(v, dict) and _is_proof(v)),
+    "proof": lambda v: v is None or (isinstance(v, dict) and _is_valid_verification(v)),
 }
 
 
-def like(spec: ClusterSpec) -> dict[str, Any]:
+def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
     """The body of a request for a cluster with the same members at the same places.
 
     Its ports are chosen anew: those of the old one may still be taken.
@@ -199,44 +199,44 @@ def like(spec: ClusterSpec) -> dict[str, Any]:
 
 def reason_label(taken: Manifest) -> Text:
     labels = {
-        Reason.MANUAL: say("manual"),
-        Reason.SCHEDULED: say("scheduled"),
-        Reason.BEFORE_CHANGE: say("before a change"),
-        Reason.BEFORE_RESTORE: say("before a restore"),
-        Reason.RECOVERY: say("for a recovery"),
-        Reason.BEFORE_DELETE: say("before deletion"),
+        SnapshotReason.MANUAL: say("manual"),
+        SnapshotReason.SCHEDULED: say("scheduled"),
+        SnapshotReason.BEFORE_CHANGE: say("before a change"),
+        SnapshotReason.BEFORE_RESTORE: say("before a restore"),
+        SnapshotReason.RECOVERY: say("for a recovery"),
+        SnapshotReason.BEFORE_DELETE: say("before deletion"),
     }
     return labels[taken.reason]
 
 
-def in_words(taken: Manifest) -> Text:
+def describe_snapshot(taken: Manifest) -> Text:
     """How much it holds, and how sure that is."""
     what = say(
         "{keys} keys, revision {revision}",
         keys=f"{taken.keys:,}",
         revision=taken.revision,
     )
-    return say("{what}, {how}", what=what, how=agreement(taken))
+    return say("{what}, {how}", what=what, how=describe_agreement(taken))
 
 
-def agreement(taken: Manifest) -> Text:
+def describe_agreement(taken: Manifest) -> Text:
     """Whether the members held the same, or who did not."""
     if taken.uploaded or not taken.has_quorum:
         return _not_compared(taken)
-    others = _names(taken, Copy.OTHER)
+    others = _names(taken, DataComparison.OTHER)
     if others:
         return say("{names} had different data", names=others)
-    if len(taken.members) == 1 or _names(taken, Copy.UNKNOWN):
+    if len(taken.members) == 1 or _names(taken, DataComparison.UNKNOWN):
         stopped = say("from {name}, after writes had stopped", name=taken.member)
         return say("from the only member") if len(taken.members) == 1 else stopped
-    same = sum(copy == Copy.SAME for copy in taken.members.values())
+    same = sum(copy == DataComparison.SAME for copy in taken.members.values())
     if same == len(taken.members):
         return say("identical on all {count} members", count=same)
     return say(
         "identical on {same} of {count} members ({names} did not answer)",
         same=same,
         count=len(taken.members),
-        names=_names(taken, Copy.SILENT),
+        names=_names(taken, DataComparison.SILENT),
     )
 
 
@@ -250,14 +250,16 @@ def _not_compared(taken: Manifest) -> Text:
     return say("uploaded")
 
 
-def odd_members(taken: Manifest) -> tuple[str, ...]:
+def get_divergent_members(taken: Manifest) -> tuple[str, ...]:
     """Who held other data than most; with two of them, nobody can tell."""
-    others = tuple(n for n, held in taken.members.items() if held == Copy.OTHER)
-    same = [n for n, held in taken.members.items() if held == Copy.SAME]
+    others = tuple(
+        n for n, held in taken.members.items() if held == DataComparison.OTHER
+    )
+    same = [n for n, held in taken.members.items() if held == DataComparison.SAME]
     if len(others) < len(same):
         return others
     return tuple(same) if len(same) < len(others) else ()
 
 
-def _names(taken: Manifest, copy: Copy) -> str:
+def _names(taken: Manifest, copy: DataComparison) -> str:
     return ", ".join(name for name, held in taken.members.items() if held == copy)

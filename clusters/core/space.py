@@ -13,12 +13,12 @@ DEFAULT_QUOTA = 2 * 1024**3
 
 # Members differ a little; only defragmenting makes the largest database this much
 # smaller.
-_SMALLER = 0.9
-_FEWEST = 12
+_SHRINK_RATIO = 0.9
+_MIN_SAMPLES = 12
 # Growth counts as steady while neither half of the time has more than so many times the
 # pace of the other, and says something about so many times its own length.
-_STEADY = 3
-_FURTHEST = 10
+_MAX_RATE_RATIO = 3
+_MAX_FORECAST_FACTOR = 10
 
 
 class Resolution(NamedTuple):
@@ -48,7 +48,7 @@ class Sample(NamedTuple):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Space:
+class SpaceUsage:
     """The database that is nearest to its quota, in bytes; without one it is None."""
 
     size: int
@@ -56,60 +56,64 @@ class Space:
     quota: int | None
 
 
-def quota_of(spec: ClusterSpec, said: MemberReport) -> float:
+def get_quota(spec: ClusterSpec, said: MemberReport) -> float:
     """The quota that the member reports, which may differ from the definition."""
     quota = said.quota or int(spec.options.get("quota_backend_bytes", 0))
     return float("inf") if quota < 0 else quota or DEFAULT_QUOTA
 
 
-def fullest(
+def find_fullest_member(
     spec: ClusterSpec, serving: Mapping[str, MemberReport]
 ) -> MemberReport | None:
     """The member that will be the first to stop all writes."""
     return max(
         serving.values(),
-        key=lambda said: said.db_size / quota_of(spec, said),
+        key=lambda said: said.db_size / get_quota(spec, said),
         default=None,
     )
 
 
-def space_of(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> Space | None:
+def get_space_usage(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport]
+) -> SpaceUsage | None:
     """None while nobody serves."""
-    said = fullest(spec, {n: said for n, said in reports.items() if said.serves})
+    said = find_fullest_member(
+        spec, {n: said for n, said in reports.items() if said.serves}
+    )
     if said is None:
         return None
-    quota = quota_of(spec, said)
-    return Space(
+    quota = get_quota(spec, said)
+    return SpaceUsage(
         size=said.db_size,
         in_use=said.db_size_in_use,
         quota=None if quota == float("inf") else int(quota),
     )
 
 
-def time_left(samples: Sequence[Sample], quota: int | None) -> float | None:
+def seconds_until_full(samples: Sequence[Sample], quota: int | None) -> float | None:
     """Seconds until it is full at its present pace; None if it has no steady one.
 
     Only the time since it was last made smaller counts.
     """
-    grown = _since_smaller(samples)
-    if quota is None or len(grown) < _FEWEST:
+    grown = _since_last_shrink(samples)
+    if quota is None or len(grown) < _MIN_SAMPLES:
         return None
     first, middle, last = grown[0], grown[len(grown) // 2], grown[-1]
-    slower, faster = sorted((_pace(first, middle), _pace(middle, last)))
-    if slower <= 0 or faster > _STEADY * slower:
+    slower, faster = sorted((_growth_rate(first, middle), _growth_rate(middle, last)))
+    if slower <= 0 or faster > _MAX_RATE_RATIO * slower:
         return None
-    left = max(quota - last.size, 0) / _pace(first, last)
-    return left if left <= _FURTHEST * (last.at - first.at) else None
+    left = max(quota - last.size, 0) / _growth_rate(first, last)
+    return left if left <= _MAX_FORECAST_FACTOR * (last.at - first.at) else None
 
 
-def _since_smaller(samples: Sequence[Sample]) -> Sequence[Sample]:
+def _since_last_shrink(samples: Sequence[Sample]) -> Sequence[Sample]:
     begins = 0
     for number, (before, after) in enumerate(pairwise(samples), 1):
-        if after.size < _SMALLER * before.size:
+        if after.size < _SHRINK_RATIO * before.size:
             begins = number
     return samples[begins:]
 
 
-def _pace(before: Sample, after: Sample) -> float:
+def _growth_rate(before: Sample, after: Sample) -> float:
     """Bytes a second."""
     return (after.size - before.size) / (after.at - before.at)

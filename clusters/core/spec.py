@@ -14,7 +14,7 @@ from clusters.core.capabilities import (
 from clusters.core.etcd.access import Endpoint
 from clusters.core.identity import cluster_id, member_id
 from clusters.core.labels import spec_hash
-from clusters.core.meeting import NO_TICKET, DnsKind, Ticket
+from clusters.core.meeting import NO_DISCOVERY_CONFIG, DiscoveryConfig, DnsKind
 from clusters.core.names import (
     dns_instance_name,
     instance_name,
@@ -106,7 +106,7 @@ class MemberSpec:
         return self.role == Role.LEARNER and not self.etcd_id
 
 
-class CopyFirst(StrEnum):
+class SafetySnapshot(StrEnum):
     """Whether a snapshot comes before a change that nothing leads back from."""
 
     NO = ""
@@ -163,7 +163,7 @@ class ClusterSpec:
     bind_address: str = LOOPBACK
     network: str = ""
     options: Mapping[str, str | int | bool] = field(default_factory=dict)
-    ticket: Ticket = NO_TICKET
+    ticket: DiscoveryConfig = NO_DISCOVERY_CONFIG
     serves: str = ""
     store_volume: str = ""
     snapshot: str = ""
@@ -177,7 +177,7 @@ class ClusterSpec:
     raises_revision: bool = False
     # A restore first takes a snapshot of the volumes that the previous one kept.
     saves_earlier: bool = False
-    copies_first: str = CopyFirst.NO
+    copies_first: str = SafetySnapshot.NO
 
     @property
     def voters(self) -> tuple[MemberSpec, ...]:
@@ -337,7 +337,7 @@ class ClusterSpec:
         enums = {
             "host_kind": HostKind(stored["host_kind"]),
             "bootstrap": BootstrapMode(stored["bootstrap"]),
-            "ticket": Ticket.from_json(stored.get("ticket", {})),
+            "ticket": DiscoveryConfig.from_json(stored.get("ticket", {})),
             "old_data": tuple(OldData(**row) for row in stored.get("old_data", ())),
             "named": tuple(stored.get("named", ())),
             "strangers": tuple(stored.get("strangers", ())),

@@ -9,17 +9,17 @@ from clusters.core.dns import (
 )
 from clusters.core.errors import Problem
 from clusters.core.meeting import DnsKind
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.subnets import address_problems, subnet_problem
 from clusters.core.text import say
 from clusters.core.ticketing import dns_kind
 
 # On an existing network only the engine knows the subnet; it is asked before a start.
-ANYWHERE = "0.0.0.0/0"
+ANY_SUBNET = "0.0.0.0/0"
 
 
 def srv_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer]
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     asked = request.discovery
     if not asked.domain:
@@ -42,7 +42,7 @@ def srv_problems(
 
 
 def _name_server_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer]
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     servers = request.discovery.name_servers
     for server in servers:
@@ -60,7 +60,7 @@ def _name_server_problems(
 
 
 def _managed_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer]
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     if dns_kind(request, chosen) != DnsKind.MANAGED:
         return
@@ -79,7 +79,7 @@ def _managed_problems(
 
 
 def _address_problems(
-    request: ClusterRequest, chosen: Sequence[HostOffer]
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     asked = request.discovery
     if not chosen[0].capabilities.networks:
@@ -109,7 +109,7 @@ def _container_problems(request: ClusterRequest) -> Iterator[Problem]:
         text = say("Enter the subnet of these addresses, such as 10.213.7.0/24.")
         yield Problem(field="discovery.subnet", code="subnet_missing", text=text)
     elif asked.addresses:
-        within = asked.subnet or ANYWHERE
+        within = asked.subnet or ANY_SUBNET
         for wrong in address_problems(within, asked.addresses, count):
             yield Problem(
                 field="discovery.addresses", code="addresses_invalid", text=wrong

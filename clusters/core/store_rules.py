@@ -5,14 +5,14 @@ from collections.abc import Iterator
 from clusters.core.addresses import url_problem
 from clusters.core.errors import Problem
 from clusters.core.meeting import StoreProtocol
-from clusters.core.names import RESERVED, is_label
+from clusters.core.names import RESERVED, is_dns_label
 from clusters.core.placement import is_object_name
 from clusters.core.request import StoreRequest
-from clusters.core.rules import label_rule
+from clusters.core.rules import dns_label_message
 from clusters.core.text import Text, say
 
 
-def managed_problems(request: StoreRequest) -> Iterator[Problem]:
+def managed_store_problems(request: StoreRequest) -> Iterator[Problem]:
     """Those of a store that the panel is to run; the rest is said of its cluster."""
     yield from _protocol_problems(request)
     if request.volume and not is_object_name(request.volume):
@@ -20,11 +20,11 @@ def managed_problems(request: StoreRequest) -> Iterator[Problem]:
         yield _problem("volume", "volume_invalid", text)
 
 
-def external_problems(request: StoreRequest) -> Iterator[Problem]:
+def external_store_problems(request: StoreRequest) -> Iterator[Problem]:
     """Everything wrong with a store that is there already."""
     yield from _protocol_problems(request)
-    if not is_label(request.name) or request.name in RESERVED:
-        yield _problem("name", "name_invalid", label_rule())
+    if not is_dns_label(request.name) or request.name in RESERVED:
+        yield _problem("name", "name_invalid", dns_label_message())
     if not request.member_url:
         text = say(
             "Enter the address that members connect to, such as http://192.0.2.7:2379."

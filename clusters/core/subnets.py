@@ -29,7 +29,7 @@ def free_subnet(taken: Iterable[str], seed: str) -> str | None:
     The same seed finds the same one, so that a plan which is made again stays as it
     was; different seeds begin at different places, so that two rarely meet.
     """
-    used = [network for text in taken if (network := _network(text))]
+    used = [network for text in taken if (network := _parse_network(text))]
     candidates = [net for wide in _RANGES for net in wide.subnets(new_prefix=_PREFIX)]
     count = len(candidates) // len(_RANGES)
     start = int.from_bytes(hashlib.sha256(seed.encode()).digest()[:4], "big") % count
@@ -40,14 +40,14 @@ def free_subnet(taken: Iterable[str], seed: str) -> str | None:
     return None
 
 
-def is_proposed(subnet: str) -> bool:
+def is_auto_subnet(subnet: str) -> bool:
     """Whether `free_subnet` may have chosen it, so that another would do as well."""
-    network = _network(subnet)
+    network = _parse_network(subnet)
     fits = network is not None and network.prefixlen == _PREFIX
     return fits and any(network.subnet_of(wide) for wide in _RANGES if network)
 
 
-def addresses_in(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
+def allocate_addresses(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
     """The address of the name server, and those of so many members."""
     network = IPv4Network(subnet)
     first = _first_member(network, count)
@@ -57,7 +57,7 @@ def addresses_in(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
 
 def subnet_problem(written: str, count: int) -> Text | None:
     """Why so many members cannot live in this subnet."""
-    network = _network(written)
+    network = _parse_network(written)
     if network is None or not any(network.subnet_of(wide) for wide in _PRIVATE):
         return say(
             "“{subnet}” is not a private IPv4 subnet. Example: 10.213.7.0/24.",
@@ -108,7 +108,7 @@ def _address_problem(network: IPv4Network, written: str) -> Text | None:
     if address not in network:
         subnet = str(network)
         return say("{address} is not in {subnet}.", address=written, subnet=subnet)
-    owner = _owners(network).get(address)
+    owner = _reserved_addresses(network).get(address)
     if owner is None:
         return None
     return say(
@@ -116,7 +116,7 @@ def _address_problem(network: IPv4Network, written: str) -> Text | None:
     )
 
 
-def _owners(network: IPv4Network) -> dict[IPv4Address, Text]:
+def _reserved_addresses(network: IPv4Network) -> dict[IPv4Address, Text]:
     """Whose an address is that no member can have."""
     return {
         network.network_address: say("it is the subnet's network address"),
@@ -131,7 +131,7 @@ def _first_member(network: IPv4Network, count: int) -> int:
     return _FIRST_MEMBER if fits else _FIRST_MEMBER_OF_SMALL
 
 
-def _network(text: str) -> IPv4Network | None:
+def _parse_network(text: str) -> IPv4Network | None:
     """An engine also names IPv6 subnets; those cannot overlap with ours."""
     try:
         return IPv4Network(text, strict=False)

@@ -6,18 +6,23 @@ A fresh token is not chosen here: each attempt gets its own, when its plan is fr
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from clusters.core.addresses import is_loopback, origin_of, read_url
-from clusters.core.dns import plain_domain
+from clusters.core.addresses import is_loopback, origin_of, parse_url
+from clusters.core.dns import normalize_domain
 from clusters.core.errors import Problem, SpecError
 from clusters.core.meeting import (
-    NO_TICKET,
+    NO_DISCOVERY_CONFIG,
     REGISTRY,
     V2_KEYS,
+    DiscoveryConfig,
     DnsKind,
     StoreProtocol,
-    Ticket,
 )
-from clusters.core.request import ClusterRequest, HostOffer, Places, StoreOffer
+from clusters.core.request import (
+    ClusterRequest,
+    DiscoveryResources,
+    HostCandidate,
+    StoreCandidate,
+)
 from clusters.core.spec import (
     ANY_ADDRESS,
     CLIENT_PORT,
@@ -25,31 +30,35 @@ from clusters.core.spec import (
     BootstrapMode,
     MemberSpec,
 )
-from clusters.core.subnets import addresses_in, free_subnet
+from clusters.core.subnets import allocate_addresses, free_subnet
 from clusters.core.text import say
 
 
-def draft_ticket(
-    request: ClusterRequest, chosen: Sequence[HostOffer], places: Places
-) -> Ticket:
+def build_discovery_config(
+    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+) -> DiscoveryConfig:
     """The ticket of a request whose problems are none."""
     match BootstrapMode(request.bootstrap):
         case BootstrapMode.STATIC:
-            return NO_TICKET
+            return NO_DISCOVERY_CONFIG
         case BootstrapMode.DISCOVERY_V2:
-            return _v2(request, chosen, places)
+            return _v2_config(request, chosen, places)
         case BootstrapMode.DISCOVERY_PUBLIC:
             url = request.discovery.url
             asked = request.discovery.service or origin_of(url)
             service = asked or places.public_service
-            return Ticket(service=service.rstrip("/"), url=url, is_own=bool(url))
+            return DiscoveryConfig(
+                service=service.rstrip("/"), url=url, is_own=bool(url)
+            )
         case BootstrapMode.DISCOVERY_V3:
-            return _v3(request, chosen, places)
+            return _v3_config(request, chosen, places)
         case BootstrapMode.DNS_SRV:
-            return _srv(request, chosen, places)
+            return _srv_config(request, chosen, places)
 
 
-def with_token(ticket: Ticket, mode: BootstrapMode, token: str) -> Ticket:
+def with_token(
+    ticket: DiscoveryConfig, mode: BootstrapMode, token: str
+) -> DiscoveryConfig:
     """The ticket with a token of this attempt."""
     if mode == BootstrapMode.DISCOVERY_V3:
         return replace(ticket, token=token)
@@ -61,15 +70,15 @@ def v2_url(endpoint: str, token: str) -> str:
     return f"{endpoint.rstrip('/')}{V2_KEYS}{REGISTRY}/{token}"
 
 
-def path_of(url: str) -> str:
+def discovery_url_path(url: str) -> str:
     """The path of a discovery URL, by which its registry knows the token."""
-    address = read_url(url)
+    address = parse_url(url)
     return address.path if address else ""
 
 
-def store_of(
-    request: ClusterRequest, protocol: StoreProtocol, places: Places
-) -> StoreOffer | None:
+def select_store(
+    request: ClusterRequest, protocol: StoreProtocol, places: DiscoveryResources
+) -> StoreCandidate | None:
     """The store a request names, or the only sensible one when it names none.
 
     A store on the same host comes first: its members reach it in any case.
@@ -82,38 +91,40 @@ def store_of(
     return next(iter(fitting), None)
 
 
-def owner_of(url: str, places: Places) -> StoreOffer | None:
+def find_store_by_url(url: str, places: DiscoveryResources) -> StoreCandidate | None:
     """The store of this panel that answers at a URL, by whichever of its addresses."""
     origin = origin_of(url)
     return next((s for s in places.stores.values() if origin in _origins(s)), None)
 
 
-def member_address(
-    store: StoreOffer, request: ClusterRequest, chosen: Sequence[HostOffer]
+def store_url_for_members(
+    store: StoreCandidate, request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> str:
     """Where the members of a request reach a store; empty when they cannot."""
     if not store.is_managed:
-        return _from_outside(store, chosen)
+        return _external_url(store, chosen)
     if not (store.is_on_network and chosen[0].capabilities.networks):
-        return _published(store, chosen)
+        return _published_url(store, chosen)
     if shares_network(store, request) or attach_host(store, request, chosen):
         return f"http://{store.name}:{CLIENT_PORT}"
-    return _published(store, chosen)
+    return _published_url(store, chosen)
 
 
-def _from_outside(store: StoreOffer, chosen: Sequence[HostOffer]) -> str:
+def _external_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
     """A store that is there already; in a container 127.0.0.1 is the container."""
-    read = [read_url(url) for url in store.member_url.split(",")]
+    read = [parse_url(url) for url in store.member_url.split(",")]
     near = any(address and is_loopback(address.host) for address in read)
     return "" if near and not chosen[0].capabilities.local else store.member_url
 
 
-def shares_network(store: StoreOffer, request: ClusterRequest) -> bool:
+def shares_network(store: StoreCandidate, request: ClusterRequest) -> bool:
     return bool(request.network) and request.network == store.network
 
 
 def attach_host(
-    store: StoreOffer | None, request: ClusterRequest, chosen: Sequence[HostOffer]
+    store: StoreCandidate | None,
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
 ) -> str:
     """The host on which a store's container must join the members' network."""
     if store is None or not store.is_on_network:
@@ -122,7 +133,7 @@ def attach_host(
     return "" if not is_beside or shares_network(store, request) else store.host
 
 
-def _published(store: StoreOffer, chosen: Sequence[HostOffer]) -> str:
+def _published_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
     """By a port of its host: processes of this machine reach any, containers only
     those that are published beyond loopback."""
     if chosen[0].capabilities.local:
@@ -133,7 +144,7 @@ def _published(store: StoreOffer, chosen: Sequence[HostOffer]) -> str:
     return f"http://{store.bind_address}:{store.client_port}"
 
 
-def _origins(store: StoreOffer) -> set[str]:
+def _origins(store: StoreCandidate) -> set[str]:
     found = {store.panel_url, store.member_url}
     if store.is_managed:
         found.add(f"http://{store.name}:{CLIENT_PORT}")
@@ -141,18 +152,22 @@ def _origins(store: StoreOffer) -> set[str]:
     return {origin_of(url) for url in found if url}
 
 
-def _v2(request: ClusterRequest, chosen: Sequence[HostOffer], places: Places) -> Ticket:
+def _v2_config(
+    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+) -> DiscoveryConfig:
     own = request.discovery.url
     store = (
-        owner_of(own, places) if own else store_of(request, StoreProtocol.V2, places)
+        find_store_by_url(own, places)
+        if own
+        else select_store(request, StoreProtocol.V2, places)
     )
     attach_on = attach_host(store, request, chosen)
     name = store.name if store else ""
     if own:
-        return Ticket(store=name, url=own, is_own=True, attach_on=attach_on)
-    endpoint = member_address(store, request, chosen) if store else ""
+        return DiscoveryConfig(store=name, url=own, is_own=True, attach_on=attach_on)
+    endpoint = store_url_for_members(store, request, chosen) if store else ""
     token = request.discovery.token
-    return Ticket(
+    return DiscoveryConfig(
         store=name,
         url=v2_url(endpoint, token) if token else "",
         endpoints=(endpoint,),
@@ -161,10 +176,12 @@ def _v2(request: ClusterRequest, chosen: Sequence[HostOffer], places: Places) ->
     )
 
 
-def _v3(request: ClusterRequest, chosen: Sequence[HostOffer], places: Places) -> Ticket:
-    store = store_of(request, StoreProtocol.V3, places)
-    endpoint = member_address(store, request, chosen) if store else ""
-    return Ticket(
+def _v3_config(
+    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+) -> DiscoveryConfig:
+    store = select_store(request, StoreProtocol.V3, places)
+    endpoint = store_url_for_members(store, request, chosen) if store else ""
+    return DiscoveryConfig(
         store=store.name if store else "",
         token=request.discovery.token,
         endpoints=tuple(filter(None, endpoint.split(","))),
@@ -173,7 +190,7 @@ def _v3(request: ClusterRequest, chosen: Sequence[HostOffer], places: Places) ->
     )
 
 
-def dns_kind(request: ClusterRequest, chosen: Sequence[HostOffer]) -> DnsKind:
+def dns_kind(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> DnsKind:
     """Who keeps the zone: as asked; else the panel, where it can."""
     asked = request.discovery
     if asked.dns:
@@ -184,16 +201,16 @@ def dns_kind(request: ClusterRequest, chosen: Sequence[HostOffer]) -> DnsKind:
     return DnsKind.MANAGED if by_panel else DnsKind.EXTERNAL
 
 
-def _srv(
-    request: ClusterRequest, chosen: Sequence[HostOffer], places: Places
-) -> Ticket:
+def _srv_config(
+    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+) -> DiscoveryConfig:
     asked = request.discovery
     kind = dns_kind(request, chosen)
     subnet = _subnet(request, chosen, places)
     is_managed = kind == DnsKind.MANAGED
-    dns_address = addresses_in(subnet, 1)[0] if is_managed else ""
-    return Ticket(
-        domain=plain_domain(asked.domain),
+    dns_address = allocate_addresses(subnet, 1)[0] if is_managed else ""
+    return DiscoveryConfig(
+        domain=normalize_domain(asked.domain),
         service_name=asked.service_name,
         dns=kind.value,
         name_servers=(dns_address,) if is_managed else asked.name_servers,
@@ -203,7 +220,7 @@ def _srv(
 
 
 def _subnet(
-    request: ClusterRequest, chosen: Sequence[HostOffer], places: Places
+    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
 ) -> str:
     """The subnet of a network that the panel makes; containers need lasting
     addresses in it, for the zone names them."""
@@ -219,15 +236,15 @@ def _subnet(
     return found
 
 
-def addressed(
-    members: Sequence[MemberSpec], request: ClusterRequest, ticket: Ticket
+def with_fixed_addresses(
+    members: Sequence[MemberSpec], request: ClusterRequest, ticket: DiscoveryConfig
 ) -> tuple[MemberSpec, ...]:
     """The members with the addresses that the zone names, where they run in
     containers."""
     asked = request.discovery.addresses
     if not asked and not ticket.subnet:
         return tuple(members)
-    found = asked or addresses_in(ticket.subnet, len(members))[1]
+    found = asked or allocate_addresses(ticket.subnet, len(members))[1]
     return tuple(
         replace(member, address=address)
         for member, address in zip(members, found, strict=True)

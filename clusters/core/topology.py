@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 SIZES = (1, 3, 5, 7)
-LARGEST_SIZE = 7
+MAX_SIZE = 7
 # Members of one block of ports: voters, and proxies beyond them.
 BLOCK_MEMBERS = 9
 

@@ -2,9 +2,14 @@
 
 import re
 
-from clusters.core.commands import EMPTY, IN_PLACE, docker_run, network_create
+from clusters.core.commands import (
+    CONTAINER_NOTICE,
+    PROCESS_NOTICE,
+    docker_run_args,
+    network_create_args,
+)
 from clusters.core.container import ETCD, OPEN_FILES
-from clusters.core.leaving import exported, static_flags
+from clusters.core.leaving import build_standalone_container, static_flags
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 _DOCKER = "/usr/bin/docker"
@@ -12,7 +17,7 @@ _DOCKER = "/usr/bin/docker"
 _PLAIN = re.compile(r"[A-Za-z0-9_./:=,@+-]+")
 
 
-def units_of(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
+def export_units(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
     """The text of each unit by its file name."""
     return {
         f"{spec.instance(member)}.service": _unit(spec, member, repository)
@@ -23,15 +28,24 @@ def units_of(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
 def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
     notes: tuple[str, ...]
     if spec.capabilities.containers:
-        notes, after = IN_PLACE, " ".join(("docker.service", *_earlier(spec, member)))
-        needs, service = "Requires=docker.service", _by_docker(spec, member, repository)
+        notes, after = (
+            CONTAINER_NOTICE,
+            " ".join(("docker.service", *_preceding_units(spec, member))),
+        )
+        needs, service = (
+            "Requires=docker.service",
+            _docker_service(spec, member, repository),
+        )
     else:
-        notes, after = (*_needed(spec), *EMPTY), "network-online.target"
-        needs, service = "Wants=network-online.target", _by_itself(spec, member)
+        notes, after = (
+            (*_requirement_notes(spec), *PROCESS_NOTICE),
+            "network-online.target",
+        )
+        needs, service = "Wants=network-online.target", _process_service(spec, member)
     lines = (
         *notes,
         "#",
-        *_together(spec, member),
+        *_install_notes(spec, member),
         "[Unit]",
         f"Description=etcd {spec.version}: {member.name} of {spec.name}",
         "Documentation=https://etcd.io/docs/",
@@ -49,7 +63,7 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _earlier(spec: ClusterSpec, member: MemberSpec) -> list[str]:
+def _preceding_units(spec: ClusterSpec, member: MemberSpec) -> list[str]:
     """Members that start together would each make the network: an old engine lets
     them, and then runs nothing on a name that several have."""
     names = [f"{spec.instance(other)}.service" for other in spec.on(member.host)]
@@ -57,7 +71,7 @@ def _earlier(spec: ClusterSpec, member: MemberSpec) -> list[str]:
     return names[:mine] if spec.owns_network else []
 
 
-def _together(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+def _install_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     """How to start the members of one machine: none serves before most of them run."""
     names = [spec.instance(other) for other in spec.on(member.host)]
     command = f"#   systemctl enable --now {' '.join(names)}"
@@ -70,7 +84,7 @@ def _together(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     )
 
 
-def _needed(spec: ClusterSpec) -> tuple[str, ...]:
+def _requirement_notes(spec: ClusterSpec) -> tuple[str, ...]:
     return (
         f"# It needs etcd {spec.version} as {ETCD}, and a user etcd:",
         "#   useradd --system --shell /usr/sbin/nologin etcd",
@@ -78,7 +92,7 @@ def _needed(spec: ClusterSpec) -> tuple[str, ...]:
     )
 
 
-def _by_itself(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     """A user `etcd` must be there; its folder is made by systemd.
 
     etcd says that it is ready when there is a quorum. That may take until somebody has
@@ -92,7 +106,7 @@ def _by_itself(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
         "User=etcd",
         f"StateDirectory={folder}",
         "StateDirectoryMode=0700",
-        f"ExecStart={line(ETCD, *flags)}",
+        f"ExecStart={format_exec_line(ETCD, *flags)}",
         f"LimitNOFILE={OPEN_FILES}",
         "NoNewPrivileges=true",
         "ProtectSystem=strict",
@@ -101,22 +115,22 @@ def _by_itself(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     )
 
 
-def _by_docker(
+def _docker_service(
     spec: ClusterSpec, member: MemberSpec, repository: str
 ) -> tuple[str, ...]:
     """systemd restarts the container. One of the name makes room for it, also one that
     runs: it is left behind when the client was killed that systemd watched."""
-    made = exported(spec, member, repository)
-    create = network_create(spec)
+    made = build_standalone_container(spec, member, repository)
+    create = network_create_args(spec)
     return (
-        *((f"ExecStartPre=-{line(_DOCKER, *create)}",) if create else ()),
-        f"ExecStartPre=-{line(_DOCKER, 'rm', '--force', made.name)}",
-        f"ExecStart={line(_DOCKER, 'run', '--rm', *docker_run(made))}",
-        f"ExecStop={line(_DOCKER, 'stop', made.name)}",
+        *((f"ExecStartPre=-{format_exec_line(_DOCKER, *create)}",) if create else ()),
+        f"ExecStartPre=-{format_exec_line(_DOCKER, 'rm', '--force', made.name)}",
+        f"ExecStart={format_exec_line(_DOCKER, 'run', '--rm', *docker_run_args(made))}",
+        f"ExecStop={format_exec_line(_DOCKER, 'stop', made.name)}",
     )
 
 
-def line(*words: str) -> str:
+def format_exec_line(*words: str) -> str:
     """A command line as systemd reads it: its own quotes, `%` and `$` doubled."""
     return " ".join(_quoted(word) for word in words)
 

@@ -7,31 +7,31 @@ https://etcd.io/docs/v3.7/downgrades/; each stretch was gone with real members.
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 
-from clusters.core.compatibility import proxy_misfit, store_misfit
+from clusters.core.compatibility import check_proxy_support, check_store_support
 from clusters.core.errors import Problem
 from clusters.core.images import image_problems, image_version, split_reference
 from clusters.core.meeting import StoreProtocol
 from clusters.core.options import option_problems
-from clusters.core.releases import LINES, Version
-from clusters.core.request import HostOffer
+from clusters.core.releases import MINOR_RELEASES, Version
+from clusters.core.request import HostCandidate
 from clusters.core.rules import version_problems
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import Text, say
 
-Line = tuple[int, int]
-_Judge = Callable[[ClusterSpec, Version, Version], Iterator[Problem]]
+MinorVersion = tuple[int, int]
+_Validator = Callable[[ClusterSpec, Version, Version], Iterator[Problem]]
 
 # Older members of the line before do not get along with the first new one.
-_LEAST_BEFORE: dict[Line, Version] = {
+_MIN_PREVIOUS_PATCH: dict[MinorVersion, Version] = {
     (3, 6): Version(3, 5, 32),
     (3, 7): Version(3, 6, 11),
 }
 # The panel's limit: it uses etcd's downgrade API, which does not reach 3.4.
-LOWEST_GOAL: Line = (3, 5)
+MIN_DOWNGRADE_TARGET: MinorVersion = (3, 5)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Stretch:
+class UpgradeHop:
     """One release on the way, why it comes there, and what leads back from it."""
 
     version: str
@@ -39,101 +39,108 @@ class Stretch:
     back: Text
 
 
-def way(now: Version, goal: Version) -> tuple[Stretch, ...]:
+def find_upgrade_path(now: Version, goal: Version) -> tuple[UpgradeHop, ...]:
     """All releases that members run one after the other; empty where no way leads."""
-    if not {now.major_minor, goal.major_minor} <= LINES.keys():
+    if not {now.major_minor, goal.major_minor} <= MINOR_RELEASES.keys():
         return ()
     if goal.major_minor == now.major_minor:
-        return (_patch(goal),) if goal != now else ()
-    return tuple(_up(now, goal)) if goal > now else tuple(_down(now, goal))
+        return (_patch_hop(goal),) if goal != now else ()
+    return (
+        tuple(_upgrade_hops(now, goal))
+        if goal > now
+        else tuple(_downgrade_hops(now, goal))
+    )
 
 
-def newest_way(now: Version) -> tuple[Stretch, ...]:
+def find_path_to_newest(now: Version) -> tuple[UpgradeHop, ...]:
     """That to the newest release that the panel knows."""
-    newest = max(line.newest for line in LINES.values())
-    return way(now, newest) if newest > now else ()
+    newest = max(line.newest for line in MINOR_RELEASES.values())
+    return find_upgrade_path(now, newest) if newest > now else ()
 
 
-def goal_of_upgrade(now: str) -> str:
+def default_upgrade_target(now: str) -> str:
     """The next release on the way to the newest one; the same when there is none."""
     at = Version.parse(now)
-    stretches = newest_way(at) if at else ()
+    stretches = find_path_to_newest(at) if at else ()
     return stretches[0].version if stretches else now
 
 
-def goal_of_downgrade(now: str) -> str:
+def default_downgrade_target(now: str) -> str:
     """The newest patch of the minor release below; the same when there is none."""
     at = Version.parse(now)
-    below = LINES.get((at.major, at.minor - 1)) if at else None
+    below = MINOR_RELEASES.get((at.major, at.minor - 1)) if at else None
     return str(below.newest) if below else now
 
 
-def _up(now: Version, goal: Version) -> Iterator[Stretch]:
+def _upgrade_hops(now: Version, goal: Version) -> Iterator[UpgradeHop]:
     at = now
     while at.major_minor != goal.major_minor:
-        newest, following = LINES[at.major_minor].newest, (at.major, at.minor + 1)
+        newest, following = (
+            MINOR_RELEASES[at.major_minor].newest,
+            (at.major, at.minor + 1),
+        )
         if at < newest:
-            yield _before(newest, following)
-        at = goal if following == goal.major_minor else LINES[following].newest
-        yield _minor_up(at, newest)
+            yield _prerequisite_hop(newest, following)
+        at = goal if following == goal.major_minor else MINOR_RELEASES[following].newest
+        yield _minor_hop(at, newest)
 
 
-def _down(now: Version, goal: Version) -> Iterator[Stretch]:
+def _downgrade_hops(now: Version, goal: Version) -> Iterator[UpgradeHop]:
     at = now
     while at.major_minor != goal.major_minor:
         below = at.major, at.minor - 1
-        if below < LOWEST_GOAL or below not in LINES:
+        if below < MIN_DOWNGRADE_TARGET or below not in MINOR_RELEASES:
             return
-        at = goal if below == goal.major_minor else LINES[below].newest
+        at = goal if below == goal.major_minor else MINOR_RELEASES[below].newest
         back = say("By upgrading again.")
-        yield Stretch(version=str(at), reason=_one_by_one(), back=back)
+        yield UpgradeHop(version=str(at), reason=_adjacent_minors_message(), back=back)
 
 
-def _patch(goal: Version) -> Stretch:
+def _patch_hop(goal: Version) -> UpgradeHop:
     reason = say("A patch of the same minor version.")
-    return Stretch(version=str(goal), reason=reason, back=_always())
+    return UpgradeHop(version=str(goal), reason=reason, back=_any_time_message())
 
 
-def _before(newest: Version, following: Line) -> Stretch:
+def _prerequisite_hop(newest: Version, following: MinorVersion) -> UpgradeHop:
     reason = say("The newest patch comes before the next minor version.")
-    if least := _LEAST_BEFORE.get(following):
+    if least := _MIN_PREVIOUS_PATCH.get(following):
         reason = say(
             "etcd {next} needs all members on {least} or newer.",
-            next=_named(following),
+            next=_format_minor(following),
             least=str(least),
         )
-    return Stretch(version=str(newest), reason=reason, back=_always())
+    return UpgradeHop(version=str(newest), reason=reason, back=_any_time_message())
 
 
-def _minor_up(goal: Version, before: Version) -> Stretch:
+def _minor_hop(goal: Version, before: Version) -> UpgradeHop:
     back = say("Until the last member is upgraded. The panel cannot downgrade to 3.4.")
-    if before.major_minor >= LOWEST_GOAL:
+    if before.major_minor >= MIN_DOWNGRADE_TARGET:
         back = say(
             "Until the last member is upgraded; afterwards by a downgrade to {line}.",
-            line=_named(before.major_minor),
+            line=_format_minor(before.major_minor),
         )
-    return Stretch(version=str(goal), reason=_one_by_one(), back=back)
+    return UpgradeHop(version=str(goal), reason=_adjacent_minors_message(), back=back)
 
 
-def _one_by_one() -> Text:
+def _adjacent_minors_message() -> Text:
     return say("Only members of adjacent minor versions work together.")
 
 
-def _always() -> Text:
+def _any_time_message() -> Text:
     return say("At any time.")
 
 
-def _named(line: Line) -> str:
+def _format_minor(line: MinorVersion) -> str:
     return f"{line[0]}.{line[1]}"
 
 
 def with_version(spec: ClusterSpec, version: str, image: str = "") -> ClusterSpec:
     """The definition with another release, and the image that carries it."""
-    image = image or image_of(spec.image, version) or ""
+    image = image or retag_image(spec.image, version) or ""
     return replace(spec, version=version, image=image)
 
 
-def image_of(image: str, version: str) -> str | None:
+def retag_image(image: str, version: str) -> str | None:
     """The same image of another release; None when its reference does not tell it."""
     parts = split_reference(image)
     if parts is None or parts[1:] == ("", ""):
@@ -147,18 +154,28 @@ def upgrade_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
     """Of a newer release; `running` are the releases that members have now."""
-    return _problems(spec, goal, _of_newer, _of_any(spec, goal, image, running))
+    return _problems(
+        spec,
+        goal,
+        _upgrade_direction_problems,
+        _common_problems(spec, goal, image, running),
+    )
 
 
 def downgrade_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
     """Of an older release."""
-    return _problems(spec, goal, _of_older, _of_any(spec, goal, image, running))
+    return _problems(
+        spec,
+        goal,
+        _downgrade_direction_problems,
+        _common_problems(spec, goal, image, running),
+    )
 
 
 def _problems(
-    spec: ClusterSpec, goal: str, of_direction: _Judge, of_any: Iterable[Problem]
+    spec: ClusterSpec, goal: str, of_direction: _Validator, of_any: Iterable[Problem]
 ) -> Iterator[Problem]:
     """The direction matters only where nothing else is wrong."""
     wrong = tuple(of_any)
@@ -168,7 +185,9 @@ def _problems(
         yield from of_direction(spec, now, then)
 
 
-def _of_newer(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Problem]:
+def _upgrade_direction_problems(
+    spec: ClusterSpec, now: Version, then: Version
+) -> Iterator[Problem]:
     if then < now and then.major_minor != now.major_minor:
         text = say(
             "etcd {version} is older than {now}. Request a downgrade instead.",
@@ -177,11 +196,13 @@ def _of_newer(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Proble
         )
         yield _problem("version_older", text)
         return
-    yield from gate_problems(now, then)
-    yield from _left_behind(spec, then)
+    yield from upgrade_path_problems(now, then)
+    yield from _removed_feature_problems(spec, then)
 
 
-def _of_older(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Problem]:
+def _downgrade_direction_problems(
+    spec: ClusterSpec, now: Version, then: Version
+) -> Iterator[Problem]:
     if then > now:
         text = say(
             "etcd {version} is newer than {now}. Request an upgrade instead.",
@@ -189,21 +210,23 @@ def _of_older(spec: ClusterSpec, now: Version, then: Version) -> Iterator[Proble
             now=spec.version,
         )
         yield _problem("version_newer", text)
-    elif then.major_minor < LOWEST_GOAL and then.major_minor != now.major_minor:
+    elif (
+        then.major_minor < MIN_DOWNGRADE_TARGET and then.major_minor != now.major_minor
+    ):
         text = say(
             "The panel cannot downgrade to {line}. Restore a snapshot of {line} as a "
             "new cluster, or follow etcd's downgrade guide by hand.",
-            line=_named(then.major_minor),
+            line=_format_minor(then.major_minor),
         )
         yield _problem("no_way_back", text)
     elif then.major_minor != now.major_minor and then.major_minor != (
         now.major,
         now.minor - 1,
     ):
-        yield _skipped(now, then)
+        yield _skipped_minor_problem(now, then)
 
 
-def _of_any(
+def _common_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
     """What does not depend on the direction."""
@@ -222,7 +245,7 @@ def _of_any(
             "A member is still joining. Wait for it to join, or remove it first."
         )
         yield Problem(field="members", code="member_joining", text=text)
-    if not image and image_of(spec.image, str(then)) is None:
+    if not image and retag_image(spec.image, str(then)) is None:
         text = say(
             "The tag of {image} does not contain a version. Specify an image with etcd "
             "{version}.",
@@ -233,7 +256,9 @@ def _of_any(
     yield from option_problems(spec.options, then)
 
 
-def host_release_problems(offers: Iterable[HostOffer], goal: str) -> Iterator[Problem]:
+def host_release_problems(
+    offers: Iterable[HostCandidate], goal: str
+) -> Iterator[Problem]:
     """Whether hosts without images have a release, or can get it."""
     for offer in offers:
         facts = offer.facts
@@ -248,20 +273,20 @@ def host_release_problems(offers: Iterable[HostOffer], goal: str) -> Iterator[Pr
         yield _problem("version_missing", text)
 
 
-def gate_problems(now: Version, then: Version) -> Iterator[Problem]:
+def upgrade_path_problems(now: Version, then: Version) -> Iterator[Problem]:
     """One minor release at a time, and from a patch that gets along with it."""
     if then.major_minor == now.major_minor:
         return
     if then.major_minor != (now.major, now.minor + 1):
-        yield _skipped(now, then)
+        yield _skipped_minor_problem(now, then)
         return
-    least = _LEAST_BEFORE.get(then.major_minor)
+    least = _MIN_PREVIOUS_PATCH.get(then.major_minor)
     if least and now < least:
         text = say(
             "etcd {next} needs all members on {least} or newer. Path: {way}.",
-            next=_named(then.major_minor),
+            next=_format_minor(then.major_minor),
             least=str(least),
-            way=_listed(now, then),
+            way=_format_path(now, then),
         )
         yield _problem("patch_first", text)
 
@@ -281,20 +306,22 @@ def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
         )
 
 
-def _skipped(now: Version, then: Version) -> Problem:
-    text = say("No minor version can be skipped. Path: {way}.", way=_listed(now, then))
+def _skipped_minor_problem(now: Version, then: Version) -> Problem:
+    text = say(
+        "No minor version can be skipped. Path: {way}.", way=_format_path(now, then)
+    )
     return _problem("minor_skipped", text)
 
 
-def _listed(now: Version, then: Version) -> str:
-    return ", ".join(stretch.version for stretch in way(now, then))
+def _format_path(now: Version, then: Version) -> str:
+    return ", ".join(stretch.version for stretch in find_upgrade_path(now, then))
 
 
-def _left_behind(spec: ClusterSpec, then: Version) -> Iterator[Problem]:
+def _removed_feature_problems(spec: ClusterSpec, then: Version) -> Iterator[Problem]:
     """What newer releases no longer do."""
     misfits = (
-        proxy_misfit(spec.bootstrap, then) if spec.proxies else None,
-        store_misfit(StoreProtocol(spec.serves), then) if spec.serves else None,
+        check_proxy_support(spec.bootstrap, then) if spec.proxies else None,
+        check_store_support(StoreProtocol(spec.serves), then) if spec.serves else None,
     )
     for found in misfits:
         if found is not None:

@@ -10,22 +10,22 @@ from dataclasses import dataclass
 from functools import reduce
 from typing import Any
 
-from clusters.core.concern import Code, Concern
-from clusters.core.health import ClusterState, MemberStatus, strength
-from clusters.core.lost import advice_for, cure_for, is_lost
+from clusters.core.concern import HealthIssue, IssueCode
+from clusters.core.health import ClusterState, MemberStatus, describe_fault_tolerance
+from clusters.core.lost import choose_data_loss_remedy, data_loss_advice, is_lost
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, quote, say, say_count
 from clusters.core.topology import quorum
 
 _SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
 _FROM_THE_DEFINITION = {
-    Code.DEFINITION_OUTDATED,
-    Code.OTHER_ID,
-    Code.FOREIGN_PROCESS,
-    Code.DATA_RESET,
-    Code.DATA_REMOVED,
+    IssueCode.DEFINITION_OUTDATED,
+    IssueCode.OTHER_ID,
+    IssueCode.FOREIGN_PROCESS,
+    IssueCode.DATA_RESET,
+    IssueCode.DATA_REMOVED,
 }
-_HOW: Mapping[MemberStatus, Text] = {
+_STATUS_LABELS: Mapping[MemberStatus, Text] = {
     MemberStatus.UNSTARTED: say("stopped"),
     MemberStatus.UNREACHABLE: say("does not answer"),
     MemberStatus.CRASH_LOOP: say("keeps crashing"),
@@ -34,7 +34,7 @@ _HOW: Mapping[MemberStatus, Text] = {
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class MemberNow:
+class MemberHealth:
     """One voter as it was last observed.
 
     `error` says why a reachable member does not serve, `advice` how to fix it.
@@ -55,7 +55,7 @@ class MemberNow:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Verdict:
+class HealthSummary:
     """What is wrong, why, what to do, and the commands for it.
 
     `code` is that of the first concern; `notes` are the concerns that the sentences do
@@ -68,7 +68,7 @@ class Verdict:
     do: Text = NOTHING
     code: str = ""
     commands: tuple[str, ...] = ()
-    notes: tuple[Concern, ...] = ()
+    notes: tuple[HealthIssue, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         """As it is kept; its state is kept beside it."""
@@ -82,42 +82,44 @@ class Verdict:
         }
 
 
-def verdict(
-    members: Sequence[MemberNow],
-    concerns: Sequence[Concern] = (),
+def summarize_health(
+    members: Sequence[MemberHealth],
+    concerns: Sequence[HealthIssue] = (),
     *,
     restarts: bool = True,
-) -> Verdict:
+) -> HealthSummary:
     """One cluster in words. `restarts`: the panel starts stopped members by itself."""
     if not members or all(m.status == MemberStatus.UNKNOWN for m in members):
-        return Verdict(state=ClusterState.UNKNOWN, what=say("Not checked yet."))
-    state, what = _count(members)
+        return HealthSummary(state=ClusterState.UNKNOWN, what=say("Not checked yet."))
+    state, what = _quorum_state(members)
     down = [member for member in members if not member.serves]
-    why = _who_is_down(down)
-    do = _way_back(members, down, restarts=restarts)
+    why = _describe_down_members(down)
+    do = _recovery_advice(members, down, restarts=restarts)
     first = next((one for one in concerns if one.is_threat), None)
-    if first is not None and first.code == Code.DEFINITION_OUTDATED:
+    if first is not None and first.code == IssueCode.DEFINITION_OUTDATED:
         # Counts and advice that follow from the definition would mislead.
-        return Verdict(
+        return HealthSummary(
             state=ClusterState.DEGRADED if state in _SERVING else state,
             what=first.what,
             do=first.do,
             code=first.code.value,
             notes=tuple(c for c in concerns if c.code not in _FROM_THE_DEFINITION),
         )
-    if first is None or (state not in _SERVING and first.code != Code.FOREIGN_PROCESS):
-        wrong = (one.code.value for one in concerns if one.code != Code.LOGGED_IN)
+    if first is None or (
+        state not in _SERVING and first.code != IssueCode.FOREIGN_PROCESS
+    ):
+        wrong = (one.code.value for one in concerns if one.code != IssueCode.LOGGED_IN)
         code = next(wrong, "")
-        return Verdict(
+        return HealthSummary(
             state=state, what=what, why=why, do=do, code=code, notes=tuple(concerns)
         )
     notes = tuple(one for one in concerns if one is not first)
     is_served = state in _SERVING
-    return Verdict(
+    return HealthSummary(
         state=ClusterState.DEGRADED if is_served else state,
-        what=first.what if is_served else _after(what, first.what),
-        why=_after(what, why) if is_served else why,
-        do=_after(first.do, do),
+        what=first.what if is_served else _join_messages(what, first.what),
+        why=_join_messages(what, why) if is_served else why,
+        do=_join_messages(first.do, do),
         code=first.code.value,
         commands=first.commands,
         notes=notes,
@@ -140,11 +142,11 @@ def shared_host_note(spec: ClusterSpec) -> Text:
     return NOTHING
 
 
-def _count(members: Sequence[MemberNow]) -> tuple[ClusterState, Text]:
+def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
     size, serving = len(members), sum(member.serves for member in members)
     if serving >= quorum(size):
         state = ClusterState.HEALTHY if serving == size else ClusterState.DEGRADED
-        return state, strength(serving, size)
+        return state, describe_fault_tolerance(serving, size)
     # Whether there is a quorum cannot be told from here; a stranger's port tells it.
     if all(
         m.status == MemberStatus.UNREACHABLE and not m.is_port_taken for m in members
@@ -164,10 +166,10 @@ def _count(members: Sequence[MemberNow]) -> tuple[ClusterState, Text]:
     )
 
 
-def _who_is_down(down: Sequence[MemberNow]) -> Text:
+def _describe_down_members(down: Sequence[MemberHealth]) -> Text:
     if not down:
         return NOTHING
-    named = [say("{name} ({how})", name=m.name, how=_how(m)) for m in down]
+    named = [say("{name} ({how})", name=m.name, how=_status_label(m)) for m in down]
     return say_count(
         len(down),
         "{count} member is not serving: {statuses}.",
@@ -178,16 +180,16 @@ def _who_is_down(down: Sequence[MemberNow]) -> Text:
     )
 
 
-def _how(member: MemberNow) -> Text:
+def _status_label(member: MemberHealth) -> Text:
     if member.is_port_taken:
         return say("its port is in use")
-    if member.status in _HOW:
-        return _HOW[member.status]
+    if member.status in _STATUS_LABELS:
+        return _STATUS_LABELS[member.status]
     return quote(member.error) if member.error else say("not serving")
 
 
-def _way_back(
-    members: Sequence[MemberNow], down: Sequence[MemberNow], *, restarts: bool
+def _recovery_advice(
+    members: Sequence[MemberHealth], down: Sequence[MemberHealth], *, restarts: bool
 ) -> Text:
     """Advice that promises only what the panel will really do."""
     statuses = {member.status for member in down if not member.is_port_taken}
@@ -200,8 +202,10 @@ def _way_back(
     advice = next(known, say("Check the member's last log lines."))
     serving = sum(member.serves for member in members)
     if lost := [m.name for m in down if is_lost(m.status, m.cause)]:
-        cure = cure_for(voters=len(members), serving=serving, lost=len(lost))
-        advice = advice_for(cure, ", ".join(lost))
+        cure = choose_data_loss_remedy(
+            voters=len(members), serving=serving, lost=len(lost)
+        )
+        advice = data_loss_advice(cure, ", ".join(lost))
     elif all(member.is_stopped for member in down):
         advice = say("Start it again when you are done; the panel does not.")
     elif MemberStatus.UNSTARTED in statuses:
@@ -223,10 +227,10 @@ def _way_back(
         writes_stop = say(
             "Writes are blocked until {needed} members serve again.", needed=needed
         )
-    return _after(writes_stop, advice)
+    return _join_messages(writes_stop, advice)
 
 
-def _after(first: Text, second: Text) -> Text:
+def _join_messages(first: Text, second: Text) -> Text:
     if not (first and second):
         return first or second
     return say("{first} {second}", first=first, second=second)

@@ -4,12 +4,16 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from clusters.core.images import image_version
-from clusters.core.releases import LINES, Version
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.releases import MINOR_RELEASES, Version
+from clusters.core.request import ClusterRequest, HostCandidate
 
 
 def resolve_version(
-    text: str, hosts: Iterable[HostOffer] = (), *, image: str = "", running: str = ""
+    text: str,
+    hosts: Iterable[HostCandidate] = (),
+    *,
+    image: str = "",
+    running: str = "",
 ) -> str:
     """The newest patch of a minor version that all hosts have or can download.
 
@@ -17,7 +21,7 @@ def resolve_version(
     patch than the `running` one. Any other text is returned unchanged.
     """
     first = Version.parse(f"{text.strip()}.0")
-    if first is None or first.major_minor not in LINES:
+    if first is None or first.major_minor not in MINOR_RELEASES:
         return text
     if (tagged := image_version(image)) and tagged.major_minor == first.major_minor:
         return str(tagged)
@@ -28,12 +32,15 @@ def resolve_version(
     ]
     common = set.intersection(*offered) if offered else set()
     return str(
-        max((common or {LINES[first.major_minor].newest}) | _patches(first, [running]))
+        max(
+            (common or {MINOR_RELEASES[first.major_minor].newest})
+            | _patches(first, [running])
+        )
     )
 
 
 def with_full_version(
-    request: ClusterRequest, offers: Mapping[str, HostOffer]
+    request: ClusterRequest, offers: Mapping[str, HostCandidate]
 ) -> ClusterRequest:
     """The request with its version resolved for its hosts."""
     hosts = [offers[name] for name in request.hosts if name in offers]

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Failed
-from clusters.core.sizes import in_unit, unit
-from clusters.core.space import fullest, quota_of
+from clusters.core.sizes import format_in_unit, get_unit_name
+from clusters.core.space import find_fullest_member, get_quota
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 
@@ -30,7 +30,7 @@ class Alarm(NamedTuple):
 
 def has_headroom(spec: ClusterSpec, reports: Reports) -> bool:
     """Whether a large request fits below the quota on every member."""
-    sizes = ((report.db_size, quota_of(spec, report)) for report in reports.values())
+    sizes = ((report.db_size, get_quota(spec, report)) for report in reports.values())
     return all(
         size + min(_HEADROOM, quota * _HEADROOM_SHARE) <= quota for size, quota in sizes
     )
@@ -69,10 +69,10 @@ def write_blocker(
 ) -> Failed | None:
     """The failure for alarms that still apply, or for a database over its quota."""
     if corrupt := {alarm.member_id for alarm in alarms if alarm.kind == CORRUPT}:
-        return _corrupt(spec, reports, corrupt)
-    largest = fullest(spec, reports)
-    if largest and (alarms or largest.db_size >= quota_of(spec, largest)):
-        return _full(spec, largest, is_defragmented=is_defragmented)
+        return _corruption_failure(spec, reports, corrupt)
+    largest = find_fullest_member(spec, reports)
+    if largest and (alarms or largest.db_size >= get_quota(spec, largest)):
+        return _no_space_failure(spec, largest, is_defragmented=is_defragmented)
     return None
 
 
@@ -108,7 +108,9 @@ def write_failed(spec: ClusterSpec, why: Text) -> Failed:
     )
 
 
-def _corrupt(spec: ClusterSpec, reports: Reports, ids: Collection[int]) -> Failed:
+def _corruption_failure(
+    spec: ClusterSpec, reports: Reports, ids: Collection[int]
+) -> Failed:
     listed = (member for report in reports.values() for member in report.members)
     names = sorted({member.name for member in listed if member.id in ids})
     if not names:
@@ -142,12 +144,14 @@ def _corrupt(spec: ClusterSpec, reports: Reports, ids: Collection[int]) -> Faile
     return Failed(code=WRITES_BLOCKED, why=why, advice=advice)
 
 
-def _full(spec: ClusterSpec, report: MemberReport, *, is_defragmented: bool) -> Failed:
-    quota = int(quota_of(spec, report))
+def _no_space_failure(
+    spec: ClusterSpec, report: MemberReport, *, is_defragmented: bool
+) -> Failed:
+    quota = int(get_quota(spec, report))
     sizes = {
-        "used": in_unit(report.db_size, quota),
-        "quota": in_unit(quota, quota),
-        "unit": unit(quota),
+        "used": format_in_unit(report.db_size, quota),
+        "quota": format_in_unit(quota, quota),
+        "unit": get_unit_name(quota),
     }
     command = raise_quota_command(spec.name, report.db_size, quota)
     if is_defragmented:

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Protocol
 
-from clusters.core.dns import Zone, ZoneSeen
-from clusters.core.meeting import StoreSeen, TokenSeen
+from clusters.core.dns import ObservedZone, Zone
+from clusters.core.meeting import ObservedStore, ObservedToken
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 
@@ -17,9 +17,9 @@ class Discovery(Protocol):
 class Registry(Protocol):
     """Where members register; a key is a token (v3), or the path of its URL."""
 
-    def probe(self) -> StoreSeen: ...
+    def probe(self) -> ObservedStore: ...
 
-    def inspect(self, key: str) -> TokenSeen | None:
+    def inspect(self, key: str) -> ObservedToken | None:
         """The token as it is now; None when there is no such token."""
         ...
 
@@ -34,7 +34,7 @@ class WritableRegistry(Registry, Protocol):
     def delete_token(self, key: str) -> None: ...
 
 
-class Issuer(Protocol):
+class TokenIssuer(Protocol):
     """A service that chooses its tokens itself."""
 
     def create_token(self, size: int) -> str:
@@ -45,4 +45,4 @@ class Issuer(Protocol):
 class NameServers(Protocol):
     """The name servers that members will ask."""
 
-    def inspect(self, zone: Zone) -> Mapping[str, ZoneSeen]: ...
+    def inspect(self, zone: Zone) -> Mapping[str, ObservedZone]: ...

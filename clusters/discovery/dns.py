@@ -17,7 +17,7 @@ import dns.resolver
 from dns.rdtypes.IN.A import A
 from dns.rdtypes.IN.SRV import SRV
 
-from clusters.core.dns import DNS_PORT, Zone, ZoneSeen
+from clusters.core.dns import DNS_PORT, ObservedZone, Zone
 from clusters.core.errors import Unavailable
 from clusters.core.meeting import SrvRecord
 from clusters.core.text import quote, say
@@ -25,14 +25,14 @@ from clusters.core.text import quote, say
 # The UDP size that etcd's resolver offers; longer answers come over TCP.
 _UDP_SIZE = 1232
 # Limits for one server: total seconds, records of a name, aliases of a name.
-_MOST_SECONDS = 20.0
-_MOST_RECORDS = 64
-_MOST_ALIASES = 8
-_ANSWERS = frozenset({dns.rcode.NOERROR, dns.rcode.NXDOMAIN})
-_WITHOUT_EDNS = frozenset({dns.rcode.FORMERR, dns.rcode.NOTIMP})
+_MAX_SECONDS = 20.0
+_MAX_RECORDS = 64
+_MAX_ALIASES = 8
+_VALID_RCODES = frozenset({dns.rcode.NOERROR, dns.rcode.NXDOMAIN})
+_NO_EDNS_RCODES = frozenset({dns.rcode.FORMERR, dns.rcode.NOTIMP})
 
-_REACH = say("Check its address and that port 53 is open for UDP and TCP.")
-_SERVE = say("Check that it serves this domain or forwards queries for it.")
+_UNREACHABLE_ADVICE = say("Check its address and that port 53 is open for UDP and TCP.")
+_FAILED_ADVICE = say("Check that it serves this domain or forwards queries for it.")
 
 
 class Resolver:
@@ -47,13 +47,13 @@ class Resolver:
         self._name_servers = name_servers
         self._timeout = timeout
 
-    def inspect(self, zone: Zone) -> dict[str, ZoneSeen]:
+    def inspect(self, zone: Zone) -> dict[str, ObservedZone]:
         """What every server says of a zone, all asked side by side.
 
         A server without a usable answer has a code; when none has one, that is
         Unavailable.
         """
-        servers = self._name_servers or _own_servers()
+        servers = self._name_servers or _get_system_name_servers()
         with ThreadPoolExecutor(max_workers=len(servers)) as pool:
             said = list(
                 pool.map(lambda server: self._query_server(server, zone), servers)
@@ -64,18 +64,18 @@ class Resolver:
             raise Unavailable(first.why, code=first.code, advice=first.advice)
         return dict(zip(servers, said, strict=True))
 
-    def _query_server(self, server: str, zone: Zone) -> ZoneSeen:
-        questions = _Questions(server, self._timeout)
+    def _query_server(self, server: str, zone: Zone) -> ObservedZone:
+        questions = _ServerLookup(server, self._timeout)
         try:
             return questions.query_zone(zone)
         except dns.exception.Timeout:
-            return _silent(server, questions.seconds)
+            return _timeout_result(server, questions.seconds)
         except (dns.exception.DNSException, OSError, EOFError) as error:
-            return _unusable(server, error)
+            return _error_result(server, error)
 
 
 @dataclass
-class _Questions:
+class _ServerLookup:
     """The questions of one look to one server, and those it would not answer."""
 
     server: str
@@ -87,10 +87,10 @@ class _Questions:
     def seconds(self) -> float:
         return time.monotonic() - self.started
 
-    def query_zone(self, zone: Zone) -> ZoneSeen:
+    def query_zone(self, zone: Zone) -> ObservedZone:
         peers = self.srv_records(zone.server_name)
         if zone.server_name in self.refused:
-            return _failed(self.server, zone.server_name, self.refused)
+            return _refused_result(self.server, zone.server_name, self.refused)
         srv = {
             zone.server_name: peers,
             zone.https_name: self.srv_records(zone.https_name),
@@ -102,14 +102,14 @@ class _Questions:
             *(record.target for record in targets),
         ]
         addresses = {name: self.addresses(name) for name in dict.fromkeys(names)}
-        return ZoneSeen(srv=srv, addresses=addresses, refused=self.refused)
+        return ObservedZone(srv=srv, addresses=addresses, refused=self.refused)
 
     def srv_records(self, name: str) -> tuple[SrvRecord, ...]:
         """The SRV records of a name in one order, whatever that of the answer."""
         found = (
             SrvRecord(
                 name=name,
-                target=_plain(data.target),
+                target=_normalize_name(data.target),
                 port=data.port,
                 priority=data.priority,
                 weight=data.weight,
@@ -118,7 +118,7 @@ class _Questions:
             if isinstance(data, SRV)
         )
         ordered = sorted(found, key=lambda r: (r.target, r.port, r.priority, r.weight))
-        return tuple(ordered[:_MOST_RECORDS])
+        return tuple(ordered[:_MAX_RECORDS])
 
     def addresses(self, name: str) -> tuple[str, ...]:
         found = (
@@ -126,16 +126,16 @@ class _Questions:
             for data in self._records(name, dns.rdatatype.A)
             if isinstance(data, A)
         )
-        return tuple(sorted(found, key=ipaddress.IPv4Address)[:_MOST_RECORDS])
+        return tuple(sorted(found, key=ipaddress.IPv4Address)[:_MAX_RECORDS])
 
     def _records(
         self, name: str, kind: dns.rdatatype.RdataType
     ) -> Iterable[dns.rdata.Rdata]:
         """Follow aliases: a server that does not look further names only the next."""
         asked = dns.name.from_text(name)
-        for _ in range(_MOST_ALIASES):
+        for _ in range(_MAX_ALIASES):
             response = self._exchange(asked, kind)
-            if response.rcode() not in _ANSWERS:
+            if response.rcode() not in _VALID_RCODES:
                 self.refused[name] = dns.rcode.to_text(response.rcode())
                 return ()
             chain = response.resolve_chaining()
@@ -151,7 +151,7 @@ class _Questions:
     ) -> dns.message.QueryMessage:
         query = dns.message.make_query(name, kind, use_edns=0, payload=_UDP_SIZE)
         response = self._send(query)
-        if response.rcode() in _WITHOUT_EDNS:  # an old server
+        if response.rcode() in _NO_EDNS_RCODES:  # an old server
             response = self._send(dns.message.make_query(name, kind))
         return response
 
@@ -162,8 +162,8 @@ class _Questions:
             return self._send_once(query)
 
     def _send_once(self, query: dns.message.QueryMessage) -> dns.message.QueryMessage:
-        where, port = _parted(self.server)
-        left = max(_MOST_SECONDS - self.seconds, 0.0)
+        where, port = _split_host_port(self.server)
+        left = max(_MAX_SECONDS - self.seconds, 0.0)
         response, _ = dns.query.udp_with_fallback(
             query, where, min(self.timeout, left), port, ignore_unexpected=True
         )
@@ -172,7 +172,7 @@ class _Questions:
         return response
 
 
-def _own_servers() -> tuple[str, ...]:
+def _get_system_name_servers() -> tuple[str, ...]:
     """Those that the machine's own programs ask, as they are at this moment."""
     try:
         found = dns.resolver.Resolver().nameservers
@@ -188,7 +188,7 @@ def _own_servers() -> tuple[str, ...]:
     return tuple(dict.fromkeys(str(server) for server in found))
 
 
-def _parted(server: str) -> tuple[str, int]:
+def _split_host_port(server: str) -> tuple[str, int]:
     """ADDRESS and port; an IPv6 address with a port stands in brackets."""
     address, colon, port = server.rpartition(":")
     if not colon or (":" in address and not address.endswith("]")):
@@ -196,38 +196,38 @@ def _parted(server: str) -> tuple[str, int]:
     return address.strip("[]"), int(port)
 
 
-def _plain(name: dns.name.Name) -> str:
+def _normalize_name(name: dns.name.Name) -> str:
     return name.to_text(omit_final_dot=True).lower()
 
 
-def _silent(server: str, seconds: float) -> ZoneSeen:
-    return ZoneSeen(
+def _timeout_result(server: str, seconds: float) -> ObservedZone:
+    return ObservedZone(
         code="dns_unreachable",
         why=say(
             "The name server {server} does not answer within {seconds} s.",
             server=server,
             seconds=round(seconds, 1),
         ),
-        advice=_REACH,
+        advice=_UNREACHABLE_ADVICE,
     )
 
 
-def _unusable(server: str, error: Exception) -> ZoneSeen:
+def _error_result(server: str, error: Exception) -> ObservedZone:
     """No connection, or an answer that is none: etcd would ask the next server."""
     is_network = isinstance(error, OSError)
-    return ZoneSeen(
+    return ObservedZone(
         code="dns_unreachable" if is_network else "dns_failed",
         why=say(
             "The name server {server} sent an invalid answer: {words}",
             server=server,
             words=quote(str(error) or type(error).__name__, 200),
         ),
-        advice=_REACH if is_network else _SERVE,
+        advice=_UNREACHABLE_ADVICE if is_network else _FAILED_ADVICE,
     )
 
 
-def _failed(server: str, name: str, refused: Mapping[str, str]) -> ZoneSeen:
-    return ZoneSeen(
+def _refused_result(server: str, name: str, refused: Mapping[str, str]) -> ObservedZone:
+    return ObservedZone(
         code="dns_failed",
         why=say(
             "The name server {server} answered {word} for {name}.",
@@ -235,5 +235,5 @@ def _failed(server: str, name: str, refused: Mapping[str, str]) -> ZoneSeen:
             word=refused[name],
             name=name,
         ),
-        advice=_SERVE,
+        advice=_FAILED_ADVICE,
     )

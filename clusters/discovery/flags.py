@@ -6,10 +6,10 @@ variable only warns and starts alone, while an unknown flag stops it.
 
 from collections.abc import Mapping
 
-from clusters.core.meeting import StoreAccess, Ticket
+from clusters.core.meeting import DiscoveryConfig, StoreAccess
 
 # What `files` is asked for: paths, as the member sees them, of the texts of an access.
-FILES = ("ca", "cert", "key")
+TLS_FILES = ("ca", "cert", "key")
 
 _FILE_FLAGS = {
     "ca": "--discovery-cacert",
@@ -18,7 +18,7 @@ _FILE_FLAGS = {
 }
 
 
-def v2_flags(ticket: Ticket) -> tuple[str, ...]:
+def v2_flags(ticket: DiscoveryConfig) -> tuple[str, ...]:
     """Of v2 discovery and the public service: the URL is the cluster's token too, so
     each member gets the same letters. A member that finds the cluster full exits.
     """
@@ -26,7 +26,7 @@ def v2_flags(ticket: Ticket) -> tuple[str, ...]:
 
 
 def v3_flags(
-    ticket: Ticket, access: StoreAccess, files: Mapping[str, str]
+    ticket: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
 ) -> tuple[str, ...]:
     """Of v3 discovery. The token is the cluster's; endpoints may be written in any way.
 
@@ -36,11 +36,11 @@ def v3_flags(
         f"--discovery-token={ticket.token}",
         f"--discovery-endpoints={','.join(ticket.endpoints)}",
         *_tls_flags(ticket, access, files),
-        *_login_flags(access),
+        *_credential_flags(access),
     )
 
 
-def srv_flags(ticket: Ticket, cluster_token: str) -> tuple[str, ...]:
+def srv_flags(ticket: DiscoveryConfig, cluster_token: str) -> tuple[str, ...]:
     """Of SRV records: those of a domain, or of one service of several in it."""
     service = f"--discovery-srv-name={ticket.service_name}"
     return (
@@ -61,18 +61,18 @@ def proxy_flags(
 
 
 def _tls_flags(
-    ticket: Ticket, access: StoreAccess, files: Mapping[str, str]
+    ticket: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
 ) -> tuple[str, ...]:
     """Without a certificate of its own, a member speaks TLS only when it is told to."""
     if not any(url.startswith("https://") for url in ticket.endpoints):
         return ()
     texts = {"ca": access.ca, "cert": access.cert, "key": access.key}
-    given = [f"{_FILE_FLAGS[name]}={files[name]}" for name in FILES if texts[name]]
+    given = [f"{_FILE_FLAGS[name]}={files[name]}" for name in TLS_FILES if texts[name]]
     skip = ("--discovery-insecure-skip-tls-verify=true",) if access.skip_verify else ()
     return ("--discovery-insecure-transport=false", *given, *skip)
 
 
-def _login_flags(access: StoreAccess) -> tuple[str, ...]:
+def _credential_flags(access: StoreAccess) -> tuple[str, ...]:
     """etcd logs in only when it has both."""
     if not access.user:
         return ()

@@ -1,10 +1,10 @@
 """Where pretended members meet, for tests only."""
 
-from clusters.core.dns import Zone, ZoneSeen
+from clusters.core.dns import ObservedZone, Zone
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import Registration, SrvRecord, StoreSeen, TokenSeen
+from clusters.core.meeting import ObservedStore, ObservedToken, Registration, SrvRecord
 from clusters.core.text import say
-from clusters.etcd.pretended import ask
+from clusters.etcd.pretended import call_fake
 
 
 class MemoryRegistry:
@@ -18,30 +18,30 @@ class MemoryRegistry:
         self._socket_path = socket_path
         self._service = service.rstrip("/")
 
-    def probe(self) -> StoreSeen:
-        return StoreSeen(**ask(self._socket_path, "registry_probe"))
+    def probe(self) -> ObservedStore:
+        return ObservedStore(**call_fake(self._socket_path, "registry_probe"))
 
-    def inspect(self, path: str) -> TokenSeen | None:
+    def inspect(self, path: str) -> ObservedToken | None:
         """None when the store knows nothing of the token."""
-        seen = ask(self._socket_path, "registry_look", path)
+        seen = call_fake(self._socket_path, "registry_look", path)
         if seen is None:
             return None
         registrations = tuple(
             Registration(**{**one, "peer_urls": tuple(one["peer_urls"])})
             for one in seen["registrations"]
         )
-        return TokenSeen(size=seen["size"], registrations=registrations)
+        return ObservedToken(size=seen["size"], registrations=registrations)
 
     def write_size(self, path: str, size: int) -> None:
         """Open a token for so many members; another size is never overwritten."""
-        ask(self._socket_path, "registry_write_size", path, str(size))
+        call_fake(self._socket_path, "registry_write_size", path, str(size))
 
     def delete_token(self, path: str) -> None:
-        ask(self._socket_path, "registry_forget", path)
+        call_fake(self._socket_path, "registry_forget", path)
 
     def create_token(self, size: int) -> str:
         """The URL of a fresh token, as the public service answers."""
-        return f"{self._service}{ask(self._socket_path, 'registry_new', size)}"
+        return f"{self._service}{call_fake(self._socket_path, 'registry_new', size)}"
 
 
 class MemoryResolver:
@@ -51,7 +51,7 @@ class MemoryResolver:
         self._socket_path = socket_path
         self._name_servers = name_servers
 
-    def inspect(self, zone: Zone) -> dict[str, ZoneSeen]:
+    def inspect(self, zone: Zone) -> dict[str, ObservedZone]:
         """What every server says of a zone; Unavailable when none says anything."""
         said = {
             server: self._query_server(server, zone)
@@ -62,45 +62,47 @@ class MemoryResolver:
             raise Unavailable(failed[0].why, code=failed[0].code)
         return said
 
-    def _query_server(self, server: str, zone: Zone) -> ZoneSeen:
+    def _query_server(self, server: str, zone: Zone) -> ObservedZone:
         try:
-            lines = ask(self._socket_path, "dns_look", server)
+            lines = call_fake(self._socket_path, "dns_look", server)
         except BackendError:
             why = say("The name server {server} does not answer.", server=server)
-            return ZoneSeen(code="dns_unreachable", why=why)
-        return zone_seen(zone, lines)
+            return ObservedZone(code="dns_unreachable", why=why)
+        return parse_zone(zone, lines)
 
 
-def zone_seen(zone: Zone, lines: list[str]) -> ZoneSeen:
+def parse_zone(zone: Zone, lines: list[str]) -> ObservedZone:
     """The records of a zone's names, found in lines of a zone file."""
     records = [line.split() for line in lines]
     names = (zone.server_name, zone.https_name, zone.client_name)
-    srv = {name: _services(name, records) for name in names}
+    srv = {name: _parse_srv_records(name, records) for name in names}
     targets = [record.target for record in srv[zone.server_name]]
     hosts = dict.fromkeys([*(member.fqdn for member in zone.members), *targets])
-    return ZoneSeen(
+    return ObservedZone(
         srv=srv,
         addresses={
-            host: tuple(r[-1] for r in records if r[3] == "A" and _plain(r[0]) == host)
+            host: tuple(
+                r[-1] for r in records if r[3] == "A" and _normalize_name(r[0]) == host
+            )
             for host in hosts
         },
     )
 
 
-def _services(name: str, records: list[list[str]]) -> tuple[SrvRecord, ...]:
+def _parse_srv_records(name: str, records: list[list[str]]) -> tuple[SrvRecord, ...]:
     """NAME TTL IN SRV PRIORITY WEIGHT PORT TARGET."""
     return tuple(
         SrvRecord(
             name=name,
-            target=_plain(record[7]),
+            target=_normalize_name(record[7]),
             port=int(record[6]),
             priority=int(record[4]),
             weight=int(record[5]),
         )
         for record in records
-        if record[3] == "SRV" and _plain(record[0]) == name
+        if record[3] == "SRV" and _normalize_name(record[0]) == name
     )
 
 
-def _plain(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return name.lower().removesuffix(".")

@@ -8,30 +8,32 @@ import re
 from datetime import timedelta
 from typing import Self
 
-from clusters.core.addresses import read_url, same_origin, url_problem
+from clusters.core.addresses import parse_url, same_origin, url_problem
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import StoreSeen, TokenSeen
+from clusters.core.meeting import ObservedStore, ObservedToken
 from clusters.core.text import NOTHING, Text, quote, say
 from clusters.discovery.registry import (
     KEY_NOT_FOUND,
     Node,
-    error_code,
-    look_at,
-    node_of,
+    parse_error_code,
+    parse_node,
+    read_v2_token,
 )
-from clusters.etcd.http import MOST_QUOTED, Answer, Caller
+from clusters.etcd.http import MAX_QUOTE_LENGTH, HttpClient, PlainResponse
 
 # The service removes tokens of this age: DISC_MINAGE of discovery.etcd.io, as its
 # deployment sets it (etcd-io/discovery.etcd.io, 2024).
 LIFETIME = timedelta(hours=12)
 
-_OK, _BAD_REQUEST, _SERVER_FAILS = 200, 400, 500
+_OK, _BAD_REQUEST, _SERVER_ERROR = 200, 400, 500
 _TOKEN_PATH = re.compile(r"(/[A-Za-z0-9._~-]+)*/[0-9a-f]{32}")
 # It answers 400 when its own store is away, and says so in these words.
-_STORE_AWAY = re.compile(r"unable to generate token|health failed", re.IGNORECASE)
+_STORE_UNAVAILABLE = re.compile(
+    r"unable to generate token|health failed", re.IGNORECASE
+)
 
-_INSTEAD = say("Choose a private store instead. The panel can run one.")
-_CHECK = say(
+_PRIVATE_STORE_ADVICE = say("Choose a private store instead. The panel can run one.")
+_CHECK_ADDRESS_ADVICE = say(
     "Check the address of the service, or choose a private store, which the panel can"
     " run."
 )
@@ -42,16 +44,16 @@ class PublicService:
 
     def __init__(self, address: str, timeout: float = 5.0) -> None:
         self._address = address.rstrip("/")
-        found = read_url(address)
+        found = parse_url(address)
         if found is None:
             raise BackendError(
                 url_problem(address) or NOTHING,
                 code="service_address_invalid",
-                advice=_CHECK,
+                advice=_CHECK_ADDRESS_ADVICE,
             )
         self._origin = found.origin
         self._prefix = found.path.rstrip("/")
-        self._http = Caller(timeout, self._unreachable_error)
+        self._http = HttpClient(timeout, self._unreachable_error)
 
     def close(self) -> None:
         self._http.close()
@@ -62,14 +64,14 @@ class PublicService:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def probe(self) -> StoreSeen:
+    def probe(self) -> ObservedStore:
         """That it is well, by its own check, which reaches into its store."""
         answer = self._http.get(f"{self._address}/health")
         if answer.status != _OK or answer.is_html:
             raise self._error_for(answer)
         if answer.text.strip() != "OK":
             raise self._not_a_service_error(answer)
-        return StoreSeen(clock_ahead=answer.clock_ahead)
+        return ObservedStore(clock_ahead=answer.clock_ahead)
 
     def create_token(self, size: int) -> str:
         """The URL of a fresh token for so many members."""
@@ -77,7 +79,7 @@ class PublicService:
         if answer.status != _OK or answer.is_html:
             raise self._error_for(answer)
         url = answer.text.strip()
-        address = None if answer.is_truncated else read_url(url)
+        address = None if answer.is_truncated else parse_url(url)
         if address is None:
             raise self._invalid_token_error(answer)
         if not same_origin(url, self._address):
@@ -86,11 +88,11 @@ class PublicService:
             raise self._invalid_token_error(answer)
         return url
 
-    def inspect(self, path: str) -> TokenSeen | None:
+    def inspect(self, path: str) -> ObservedToken | None:
         """A token, by the path of its URL; None when the service does not know it."""
         if not self._is_token(path):
             raise ValueError(f"not the path of a token: {path[:80]!r}")
-        return look_at(path, self._read)
+        return read_v2_token(path, self._read)
 
     def _is_token(self, path: str) -> bool:
         fits = _TOKEN_PATH.fullmatch(path) is not None
@@ -98,8 +100,8 @@ class PublicService:
 
     def _read(self, path: str) -> Node | None:
         answer = self._http.get(f"{self._origin}{path}")
-        node = node_of(answer)
-        if node is not None or error_code(answer) == KEY_NOT_FOUND:
+        node = parse_node(answer)
+        if node is not None or parse_error_code(answer) == KEY_NOT_FOUND:
             return node
         if answer.status == _BAD_REQUEST:
             # Some say so of an unknown token, and also when their store is away.
@@ -107,22 +109,22 @@ class PublicService:
             return None
         raise self._error_for(answer)
 
-    def _error_for(self, answer: Answer) -> BackendError:
+    def _error_for(self, answer: PlainResponse) -> BackendError:
         if answer.is_redirect:
             return self._redirect_error(answer)
-        is_away = _STORE_AWAY.search(answer.text) is not None
-        if answer.status >= _SERVER_FAILS or is_away:
+        is_away = _STORE_UNAVAILABLE.search(answer.text) is not None
+        if answer.status >= _SERVER_ERROR or is_away:
             return self._unavailable_error(answer)
         if answer.status == _BAD_REQUEST and not answer.is_html:
             return self._rejected_error(answer)
         return self._not_a_service_error(answer)
 
-    def _redirect_error(self, answer: Answer) -> BackendError:
+    def _redirect_error(self, answer: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} redirects to {target}",
                 url=self._address,
-                target=quote(answer.headers.get("Location", ""), MOST_QUOTED),
+                target=quote(answer.headers.get("Location", ""), MAX_QUOTE_LENGTH),
             ),
             code="service_redirects",
             advice=say(
@@ -131,7 +133,7 @@ class PublicService:
             ),
         )
 
-    def _unavailable_error(self, answer: Answer) -> Unavailable:
+    def _unavailable_error(self, answer: PlainResponse) -> Unavailable:
         return Unavailable(
             say(
                 "The discovery service at {url} does not work: {reason}",
@@ -139,10 +141,10 @@ class PublicService:
                 reason=answer.summary,
             ),
             code="service_unavailable",
-            advice=_INSTEAD,
+            advice=_PRIVATE_STORE_ADVICE,
         )
 
-    def _rejected_error(self, answer: Answer) -> BackendError:
+    def _rejected_error(self, answer: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} does not issue tokens: {reason}",
@@ -150,10 +152,10 @@ class PublicService:
                 reason=answer.summary,
             ),
             code="service_refused",
-            advice=_INSTEAD,
+            advice=_PRIVATE_STORE_ADVICE,
         )
 
-    def _not_a_service_error(self, answer: Answer) -> BackendError:
+    def _not_a_service_error(self, answer: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The server at {url} is not a discovery service: {reason}",
@@ -161,7 +163,7 @@ class PublicService:
                 reason=answer.summary,
             ),
             code="service_not_discovery",
-            advice=_CHECK,
+            advice=_CHECK_ADDRESS_ADVICE,
         )
 
     def _foreign_token_error(self, origin: str) -> BackendError:
@@ -170,13 +172,13 @@ class PublicService:
                 "The discovery service at {url} returned a token for another server, "
                 "{other}. The panel does not send members there.",
                 url=self._address,
-                other=quote(origin, MOST_QUOTED),
+                other=quote(origin, MAX_QUOTE_LENGTH),
             ),
             code="service_answer_foreign",
-            advice=_CHECK,
+            advice=_CHECK_ADDRESS_ADVICE,
         )
 
-    def _invalid_token_error(self, answer: Answer) -> BackendError:
+    def _invalid_token_error(self, answer: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} returned an invalid token: {reason}",
@@ -184,7 +186,7 @@ class PublicService:
                 reason=answer.summary,
             ),
             code="service_answer_invalid",
-            advice=_INSTEAD,
+            advice=_PRIVATE_STORE_ADVICE,
         )
 
     def _unreachable_error(self, reason: Text) -> Unavailable:
@@ -195,5 +197,5 @@ class PublicService:
                 reason=reason,
             ),
             code="service_unreachable",
-            advice=_INSTEAD,
+            advice=_PRIVATE_STORE_ADVICE,
         )

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import REGISTRY
 from clusters.core.text import Text, Value, quote, say
-from clusters.etcd.http import MOST_QUOTED
-from clusters.etcd.keys import RpcRefusal
+from clusters.etcd.http import MAX_QUOTE_LENGTH
+from clusters.etcd.keys import RpcCallError
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class _Refusal:
+class _ErrorPattern:
     """`pattern` are those of etcd or of gRPC, the last of them behind its name."""
 
     pattern: str
@@ -20,8 +20,8 @@ class _Refusal:
     advice: Text
 
 
-_REFUSALS = (
-    _Refusal(
+_ERROR_PATTERNS = (
+    _ErrorPattern(
         pattern=r"certificate|SSL_ERROR|TSI_|Tls handshake|security handshaker"
         r"|Hostname Verification",
         code="store_certificate",
@@ -32,7 +32,7 @@ _REFUSALS = (
             "certificate and its key."
         ),
     ),
-    _Refusal(
+    _ErrorPattern(
         pattern=r"authentication failed, invalid user|invalid auth token|UNAUTHENTICATED",
         code="store_login_refused",
         text=say(
@@ -42,13 +42,13 @@ _REFUSALS = (
             "Check both with: etcdctl --endpoints={url} --user USER get {registry}"
         ),
     ),
-    _Refusal(
+    _ErrorPattern(
         pattern=r"user name is empty",
         code="store_login_refused",
         text=say("The discovery store at {url} requires a user name and a password."),
         advice=say("Enter the store's user name and password, or use another store."),
     ),
-    _Refusal(
+    _ErrorPattern(
         pattern=r"permission denied|PERMISSION_DENIED",
         code="store_permission",
         text=say(
@@ -60,7 +60,7 @@ _REFUSALS = (
             " ROLE --prefix=true readwrite {registry}"
         ),
     ),
-    _Refusal(
+    _ErrorPattern(
         pattern=r"http1\.x|UNIMPLEMENTED|HTTP status|Failed parsing HTTP/2",
         code="not_a_store",
         text=say(
@@ -73,21 +73,21 @@ _REFUSALS = (
 )
 
 
-def refused(refusal: RpcRefusal, url: str) -> BackendError:
+def translate_rpc_error(refusal: RpcCallError, url: str) -> BackendError:
     """The error for it, about a store at this address."""
-    said, reason = f"{refusal.message} {refusal.code}", _reason(refusal)
+    said, reason = f"{refusal.message} {refusal.code}", _extract_reason(refusal)
     params: dict[str, Value] = {
         "url": url,
         "registry": REGISTRY,
         "words": reason,
     }
-    for known in _REFUSALS:
+    for known in _ERROR_PATTERNS:
         if re.search(known.pattern, said, re.IGNORECASE):
             text = Text(known.text.template, params)
             advice = Text(known.advice.template, params)
             return BackendError(text, code=known.code, advice=advice)
     if refusal.is_unreachable:
-        return _unreachable(reason, url)
+        return _unreachable_error(reason, url)
     return BackendError(
         say(
             "The discovery store at {url} returned an error: {words}",
@@ -99,7 +99,7 @@ def refused(refusal: RpcRefusal, url: str) -> BackendError:
     )
 
 
-def _unreachable(reason: Text, url: str) -> Unavailable:
+def _unreachable_error(reason: Text, url: str) -> Unavailable:
     return Unavailable(
         say(
             "The discovery store at {url} does not answer: {reason}",
@@ -114,13 +114,13 @@ def _unreachable(reason: Text, url: str) -> Unavailable:
     )
 
 
-def _reason(refusal: RpcRefusal) -> Text:
+def _extract_reason(refusal: RpcCallError) -> Text:
     """gRPC puts the cause last, behind addresses and inner states."""
     for words, reason in _REASONS:
         if re.search(words, f"{refusal.message} {refusal.code}", re.IGNORECASE):
             return reason
     cause = _BEFORE_CAUSE.sub("", " ".join(refusal.message.split()), count=1)
-    return quote(cause.removesuffix(": OK") or refusal.code, MOST_QUOTED)
+    return quote(cause.removesuffix(": OK") or refusal.code, MAX_QUOTE_LENGTH)
 
 
 _REASONS = (

@@ -4,18 +4,18 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.meeting import Registration, TokenSeen
+from clusters.core.meeting import ObservedToken, Registration
 from clusters.core.text import quote, say
-from clusters.etcd.http import Answer
+from clusters.etcd.http import PlainResponse
 
 # etcd's own numbers for what its v2 store refuses.
 KEY_NOT_FOUND = 100
 ALREADY_EXISTS = 105
 
-SIZE = "/_config/size"
+SIZE_KEY = "/_config/size"
 
-_GOOD = frozenset({200, 201})
-_LONGEST_NAME = 255
+_SUCCESS_STATUSES = frozenset({200, 201})
+_MAX_NAME_LENGTH = 255
 
 Node = dict[str, Any]
 
@@ -27,26 +27,28 @@ def read_registration(member_id: str, value: str) -> Registration:
     pairs = [pair.partition("=") for pair in _printable(value).split(",")]
     return Registration(
         member_id=_printable(member_id),
-        name=next((name for name, _, url in pairs if url), "")[:_LONGEST_NAME],
+        name=next((name for name, _, url in pairs if url), "")[:_MAX_NAME_LENGTH],
         peer_urls=tuple(url for _, _, url in pairs if url),
     )
 
 
-def look_at(path: str, read: Callable[[str], Node | None]) -> TokenSeen | None:
+def read_v2_token(
+    path: str, read: Callable[[str], Node | None]
+) -> ObservedToken | None:
     """A token by what is read at its path; None when it has no size and no member.
 
     The folder of the size is hidden in a listing, so it takes a second question.
     """
-    folder, size = read(path) or {}, read(f"{path}{SIZE}")
+    folder, size = read(path) or {}, read(f"{path}{SIZE_KEY}")
     value = None if size is None else str(size.get("value", ""))
     nodes = folder.get("nodes")
-    found = tuple(_registrations(nodes if isinstance(nodes, list) else ()))
+    found = tuple(_parse_registrations(nodes if isinstance(nodes, list) else ()))
     if value is None and not found:
         return None
-    return TokenSeen(size=value, registrations=found)
+    return ObservedToken(size=value, registrations=found)
 
 
-def other_size(found: str, size: int) -> BackendError:
+def size_mismatch_error(found: str, size: int) -> BackendError:
     """A token that was to be opened has been, for another number of members."""
     return BackendError(
         say(
@@ -61,21 +63,21 @@ def other_size(found: str, size: int) -> BackendError:
     )
 
 
-def node_of(answer: Answer) -> Node | None:
+def parse_node(answer: PlainResponse) -> Node | None:
     """What a v2 store tells of a key."""
-    node = answer.json().get("node") if answer.status in _GOOD else None
+    node = answer.json().get("node") if answer.status in _SUCCESS_STATUSES else None
     return node if isinstance(node, dict) else None
 
 
-def error_code(answer: Answer) -> int | None:
+def parse_error_code(answer: PlainResponse) -> int | None:
     code = answer.json().get("errorCode")
     return code if isinstance(code, int) else None
 
 
-def _registrations(nodes: Iterable[Any]) -> Iterable[Registration]:
+def _parse_registrations(nodes: Iterable[Any]) -> Iterable[Registration]:
     """In the order in which members came."""
     found = [node for node in nodes if isinstance(node, Mapping)]
-    for node in sorted(found, key=lambda node: _number(node.get("createdIndex"))):
+    for node in sorted(found, key=lambda node: _int_or_zero(node.get("createdIndex"))):
         if not node.get("dir"):
             member_id = str(node.get("key", "")).rpartition("/")[2]
             yield read_registration(member_id, str(node.get("value", "")))
@@ -85,5 +87,5 @@ def _printable(text: str) -> str:
     return "".join(letter if letter.isprintable() else " " for letter in text)
 
 
-def _number(found: Any) -> int:
+def _int_or_zero(found: Any) -> int:
     return found if isinstance(found, int) else 0

@@ -3,32 +3,32 @@
 import re
 from typing import Any, Self
 
-from clusters.core.addresses import read_url, url_problem
+from clusters.core.addresses import parse_url, url_problem
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import REGISTRY, V2_KEYS, StoreSeen, TokenSeen
+from clusters.core.meeting import REGISTRY, V2_KEYS, ObservedStore, ObservedToken
 from clusters.core.text import NOTHING, Text, quote, say
 from clusters.discovery.registry import (
     ALREADY_EXISTS,
     KEY_NOT_FOUND,
-    SIZE,
-    error_code,
-    look_at,
-    node_of,
-    other_size,
+    SIZE_KEY,
+    parse_error_code,
+    parse_node,
+    read_v2_token,
+    size_mismatch_error,
 )
-from clusters.etcd.http import MOST_QUOTED, Answer, Caller
+from clusters.etcd.http import MAX_QUOTE_LENGTH, HttpClient, PlainResponse
 
-_OK, _CREATED, _NOT_FOUND, _SERVER_FAILS = 200, 201, 404, 500
+_OK, _CREATED, _NOT_FOUND, _SERVER_ERROR = 200, 201, 404, 500
 _PATH = re.compile(rf"{V2_KEYS}(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+")
 _MEMBER_ID = re.compile(r"[0-9a-f]{1,16}")
 # Reading a missing key is cheap, however much the store holds.
-_ABSENT = f"{V2_KEYS}{REGISTRY}/etcdpanel-probe/_config/size"
+_PROBE_KEY = f"{V2_KEYS}{REGISTRY}/etcdpanel-probe/_config/size"
 
-_USE_OLDER = say(
+_NEEDS_V2_ADVICE = say(
     "A store for v2 discovery must be etcd 3.5 or older, started with --enable-v2. "
     "Let the panel run one, or use v3 discovery with etcd 3.6 or newer."
 )
-_CHECK_STORE = say("Check that the store is running, and its address.")
+_CHECK_STORE_ADVICE = say("Check that the store is running, and its address.")
 
 
 class V2Store:
@@ -38,7 +38,7 @@ class V2Store:
     """
 
     def __init__(self, base_url: str, timeout: float = 5.0) -> None:
-        address = read_url(base_url)
+        address = parse_url(base_url)
         if address is None:
             raise BackendError(
                 url_problem(base_url) or NOTHING,
@@ -46,7 +46,7 @@ class V2Store:
                 advice=say("Use the form http://HOST:PORT."),
             )
         self._url = address.origin
-        self._http = Caller(timeout, self._unreachable_error)
+        self._http = HttpClient(timeout, self._unreachable_error)
 
     def close(self) -> None:
         self._http.close()
@@ -57,72 +57,72 @@ class V2Store:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def probe(self) -> StoreSeen:
+    def probe(self) -> ObservedStore:
         """Its version, and that it can be a store of v2 discovery at all."""
         answer = self._http.get(f"{self._url}/version")
         version = answer.json().get("etcdserver")
         if answer.status != _OK or not isinstance(version, str):
             raise self._not_a_store_error(answer)
         version = str(quote(version, 40))
-        keys = self._http.get(f"{self._url}{_ABSENT}")
-        if error_code(keys) != KEY_NOT_FOUND and node_of(keys) is None:
+        keys = self._http.get(f"{self._url}{_PROBE_KEY}")
+        if parse_error_code(keys) != KEY_NOT_FOUND and parse_node(keys) is None:
             raise self._error_for(keys, version)
-        return StoreSeen(version=version, clock_ahead=answer.clock_ahead)
+        return ObservedStore(version=version, clock_ahead=answer.clock_ahead)
 
-    def inspect(self, path: str) -> TokenSeen | None:
+    def inspect(self, path: str) -> ObservedToken | None:
         """A token as it is now; None when it has neither a size nor a member."""
-        return look_at(_checked(path), self._read)
+        return read_v2_token(_validate_path(path), self._read)
 
     def write_size(self, path: str, size: int) -> None:
         """Open a token for so many members; another size is never overwritten."""
         url = f"{self._url}{_size_path(path)}?prevExist=false"
         answer = self._http.put(url, {"value": str(size)})
-        if answer.status == _CREATED and node_of(answer) is not None:
+        if answer.status == _CREATED and parse_node(answer) is not None:
             return
-        if error_code(answer) != ALREADY_EXISTS:
+        if parse_error_code(answer) != ALREADY_EXISTS:
             raise self._error_for(answer)
         found = self._read(_size_path(path))
         if found is not None and found.get("value") == str(size):
             return
-        raise other_size(str((found or {}).get("value", "")), size)
+        raise size_mismatch_error(str((found or {}).get("value", "")), size)
 
     def delete_token(self, path: str) -> None:
         """Remove a token and whoever registered under it; fine when it is gone."""
-        self._delete(f"{_checked(path)}?dir=true&recursive=true")
+        self._delete(f"{_validate_path(path)}?dir=true&recursive=true")
 
     def remove_registration(self, path: str, member_id: str) -> None:
         """Free the place of one member; fine when it is gone."""
         if not _MEMBER_ID.fullmatch(member_id):
             raise ValueError(f"not a member ID: {member_id[:40]!r}")
-        self._delete(f"{_checked(path)}/{member_id}")
+        self._delete(f"{_validate_path(path)}/{member_id}")
 
     def _delete(self, path: str) -> None:
         answer = self._http.delete(f"{self._url}{path}")
-        if answer.status != _OK and error_code(answer) != KEY_NOT_FOUND:
+        if answer.status != _OK and parse_error_code(answer) != KEY_NOT_FOUND:
             raise self._error_for(answer)
 
     def _read(self, path: str) -> dict[str, Any] | None:
         """A node of the store; None when there is none."""
         answer = self._http.get(f"{self._url}{path}")
-        node = node_of(answer)
-        if node is None and error_code(answer) != KEY_NOT_FOUND:
+        node = parse_node(answer)
+        if node is None and parse_error_code(answer) != KEY_NOT_FOUND:
             raise self._error_for(answer)
         return node
 
-    def _error_for(self, answer: Answer, version: str = "") -> BackendError:
+    def _error_for(self, answer: PlainResponse, version: str = "") -> BackendError:
         said = answer.json().get("message")
         if isinstance(said, str):
             return self._store_error(answer, said)
         if answer.status == _NOT_FOUND and not answer.is_html:
             return self._no_v2_error(version)
-        if answer.status >= _SERVER_FAILS:
+        if answer.status >= _SERVER_ERROR:
             return self._unreachable_error(answer.summary)
         return self._not_a_store_error(answer)
 
-    def _store_error(self, answer: Answer, said: str) -> BackendError:
+    def _store_error(self, answer: PlainResponse, said: str) -> BackendError:
         """A store that cannot do it now says so in its own form, with a 5xx."""
-        words = quote(said, MOST_QUOTED)
-        if answer.status >= _SERVER_FAILS:
+        words = quote(said, MAX_QUOTE_LENGTH)
+        if answer.status >= _SERVER_ERROR:
             return self._unreachable_error(words)
         return BackendError(
             say(
@@ -141,9 +141,9 @@ class V2Store:
             text = say(
                 "The etcd {version} at {url} does not serve the v2 API.", **params
             )
-        return BackendError(text, code="store_without_v2", advice=_USE_OLDER)
+        return BackendError(text, code="store_without_v2", advice=_NEEDS_V2_ADVICE)
 
-    def _not_a_store_error(self, answer: Answer) -> BackendError:
+    def _not_a_store_error(self, answer: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The server at {url} is not etcd: {reason}",
@@ -151,7 +151,7 @@ class V2Store:
                 reason=answer.summary,
             ),
             code="not_a_store",
-            advice=_CHECK_STORE,
+            advice=_CHECK_STORE_ADVICE,
         )
 
     def _unreachable_error(self, reason: Text) -> Unavailable:
@@ -162,15 +162,15 @@ class V2Store:
                 reason=reason,
             ),
             code="store_unreachable",
-            advice=_CHECK_STORE,
+            advice=_CHECK_STORE_ADVICE,
         )
 
 
-def _checked(path: str) -> str:
+def _validate_path(path: str) -> str:
     if not _PATH.fullmatch(path):
         raise ValueError(f"not the path of a token: {path[:80]!r}")
     return path
 
 
 def _size_path(path: str) -> str:
-    return f"{_checked(path)}{SIZE}"
+    return f"{_validate_path(path)}{SIZE_KEY}"

@@ -4,25 +4,25 @@ import re
 from collections.abc import Iterable
 from typing import Any, Self
 
-from clusters.core.addresses import Address, read_url, url_problem
+from clusters.core.addresses import Address, parse_url, url_problem
 from clusters.core.errors import BackendError
 from clusters.core.meeting import (
-    OPEN_ACCESS,
+    ANONYMOUS_ACCESS,
     REGISTRY,
+    ObservedStore,
+    ObservedToken,
     Registration,
     StoreAccess,
-    StoreSeen,
-    TokenSeen,
 )
 from clusters.core.text import NOTHING, quote, say
-from clusters.discovery.refusals import refused
-from clusters.discovery.registry import SIZE, other_size, read_registration
-from clusters.etcd.keys import Ask, Found, KeyClient, RpcRefusal
+from clusters.discovery.refusals import translate_rpc_error
+from clusters.discovery.registry import SIZE_KEY, read_registration, size_mismatch_error
+from clusters.etcd.keys import KeyClient, ResultT, RpcCall, RpcCallError
 
 _TOKEN = re.compile(r"[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,254}")
 _MEMBER_ID = re.compile(r"[0-9a-f]{1,16}")
 # At most this many registrations are read; no cluster has a tenth of them.
-_MOST_MEMBERS = 500
+_MAX_MEMBERS = 500
 
 
 class V3Store:
@@ -31,12 +31,14 @@ class V3Store:
     def __init__(
         self,
         endpoints: tuple[str, ...],
-        access: StoreAccess = OPEN_ACCESS,
+        access: StoreAccess = ANONYMOUS_ACCESS,
         timeout: float = 5.0,
     ) -> None:
         self._url = ", ".join(endpoints)
         self._timeout = timeout
-        self._client = KeyClient(_addresses(endpoints), _checked(access), timeout)
+        self._client = KeyClient(
+            _parse_endpoints(endpoints), _validate_access(access), timeout
+        )
 
     def close(self) -> None:
         self._client.close()
@@ -47,7 +49,7 @@ class V3Store:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def probe(self) -> StoreSeen:
+    def probe(self) -> ObservedStore:
         """Its version, and that a token may be read and written here.
 
         Some releases tell their version to administrators only; it is not needed.
@@ -59,23 +61,23 @@ class V3Store:
             if refusal.code != "store_permission":
                 raise
             version = ""
-        return StoreSeen(version=str(quote(version, 40)))
+        return ObservedStore(version=str(quote(version, 40)))
 
-    def inspect(self, token: str) -> TokenSeen | None:
+    def inspect(self, token: str) -> ObservedToken | None:
         """A token as it is now; None when it has neither a size nor a member."""
         return self._call(lambda client: self._read(client, _prefix(token)))
 
     def write_size(self, token: str, size: int) -> None:
         """Open a token for so many members; another size is never overwritten."""
-        key = f"{_prefix(token)}{SIZE}"
+        key = f"{_prefix(token)}{SIZE_KEY}"
         found = self._call(lambda client: self._create(client, key, str(size)))
         if found != str(size):
-            raise other_size(found, size)
+            raise size_mismatch_error(found, size)
 
     def delete_token(self, token: str) -> None:
         """Remove a token and whoever registered under it; fine when it is gone."""
         prefix = f"{_prefix(token)}/"
-        self._call(lambda client: self._delete(client, prefix, _end_of(prefix)))
+        self._call(lambda client: self._delete(client, prefix, _range_end(prefix)))
 
     def remove_registration(self, token: str, member_id: str) -> None:
         """Free the place of one member; fine when it is gone."""
@@ -84,11 +86,11 @@ class V3Store:
         key = f"{_prefix(token)}/members/{member_id}"
         self._call(lambda client: self._delete(client, key, b""))
 
-    def _call(self, ask: Ask[Found]) -> Found:
+    def _call(self, ask: RpcCall[ResultT]) -> ResultT:
         try:
             return self._client.call(ask)
-        except RpcRefusal as refusal:
-            raise refused(refusal, self._url) from refusal
+        except RpcCallError as refusal:
+            raise translate_rpc_error(refusal, self._url) from refusal
 
     def _get_version(self, client: Any) -> str:
         from clusters.etcd.compat import etcdrpc
@@ -106,7 +108,7 @@ class V3Store:
         """
         from clusters.etcd.compat import etcdrpc
 
-        key = f"{REGISTRY}/etcdpanel-probe{SIZE}".encode()
+        key = f"{REGISTRY}/etcdpanel-probe{SIZE_KEY}".encode()
         never = etcdrpc.Compare(
             target=etcdrpc.Compare.MOD,
             result=etcdrpc.Compare.LESS,
@@ -116,17 +118,17 @@ class V3Store:
         write = etcdrpc.RequestOp(request_put=etcdrpc.PutRequest(key=key))
         self._commit(client, etcdrpc.TxnRequest(compare=[never], success=[write]))
 
-    def _read(self, client: Any, prefix: str) -> TokenSeen | None:
+    def _read(self, client: Any, prefix: str) -> ObservedToken | None:
         """The size and the members in one answer, so that they belong together."""
         from clusters.etcd.compat import etcdrpc
 
         members = f"{prefix}/members/"
         wanted = (
-            etcdrpc.RangeRequest(key=f"{prefix}{SIZE}".encode()),
+            etcdrpc.RangeRequest(key=f"{prefix}{SIZE_KEY}".encode()),
             etcdrpc.RangeRequest(
                 key=members.encode(),
-                range_end=_end_of(members),
-                limit=_MOST_MEMBERS,
+                range_end=_range_end(members),
+                limit=_MAX_MEMBERS,
                 sort_order=etcdrpc.RangeRequest.ASCEND,
                 sort_target=etcdrpc.RangeRequest.CREATE,
             ),
@@ -134,11 +136,11 @@ class V3Store:
         success = [etcdrpc.RequestOp(request_range=one) for one in wanted]
         answer = self._commit(client, etcdrpc.TxnRequest(success=success))
         sizes, found = (one.response_range.kvs for one in answer.responses)
-        registrations = _registrations(found, members)
+        registrations = _parse_registrations(found, members)
         if not sizes and not registrations:
             return None
         size = sizes[0].value.decode(errors="replace") if sizes else None
-        return TokenSeen(size=size, registrations=registrations)
+        return ObservedToken(size=size, registrations=registrations)
 
     def _create(self, client: Any, key: str, value: str) -> str:
         """What the key holds afterwards: this value, or what was there before."""
@@ -177,11 +179,11 @@ class V3Store:
         )
 
 
-def _addresses(endpoints: tuple[str, ...]) -> tuple[Address, ...]:
+def _parse_endpoints(endpoints: tuple[str, ...]) -> tuple[Address, ...]:
     """Checked here too: nothing is dialled that was not read in its plain form."""
     found = []
     for url in endpoints or ("",):
-        address = read_url(url)
+        address = parse_url(url)
         if address is None:
             raise BackendError(
                 url_problem(url) or NOTHING,
@@ -192,7 +194,7 @@ def _addresses(endpoints: tuple[str, ...]) -> tuple[Address, ...]:
     return tuple(found)
 
 
-def _checked(access: StoreAccess) -> StoreAccess:
+def _validate_access(access: StoreAccess) -> StoreAccess:
     if bool(access.cert) == bool(access.key):
         return access
     raise BackendError(
@@ -208,12 +210,12 @@ def _prefix(token: str) -> str:
     return f"{REGISTRY}/{token}"
 
 
-def _end_of(prefix: str) -> bytes:
+def _range_end(prefix: str) -> bytes:
     """The first key behind all that begin so: the last byte of ours is a slash."""
     return prefix[:-1].encode() + bytes([ord(prefix[-1]) + 1])
 
 
-def _registrations(found: Iterable[Any], prefix: str) -> tuple[Registration, ...]:
+def _parse_registrations(found: Iterable[Any], prefix: str) -> tuple[Registration, ...]:
     """Members pass over what has no equals sign, so a note takes nobody's place."""
     return tuple(
         read_registration(

@@ -13,29 +13,29 @@ from typing import Protocol, runtime_checkable
 
 from clusters.core.errors import BackendError
 from clusters.core.instance_config import InstanceConfig
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
-    InstanceSeen,
-    ObjectSeen,
-    VolumeSeen,
+    ObservedImage,
+    ObservedInstance,
+    ObservedObject,
+    ObservedVolume,
 )
 from clusters.core.text import say
 from clusters.etcd.wal import Position
 
-Progress = Callable[[Mapping[str, int | str]], None]
-Stop = Callable[[], bool]
+ProgressCallback = Callable[[Mapping[str, int | str]], None]
+StopCheck = Callable[[], bool]
 
 # For a member to end in good order; then it is killed.
 STOP_SECONDS = 15
 
 # Below the data folder: what etcd writes first of all, and never starts without.
-WRITTEN = "member/wal"
+WAL_DIR = "member/wal"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Launch:
+class LaunchSpec:
     """Everything needed to create one member on a host.
 
     `labels` carry whose it is and the hash of all the rest; `flags` follow the
@@ -69,7 +69,7 @@ class Launch:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Service:
+class ServiceSpec:
     """A container that is no member but helps members to meet: a DNS server.
 
     `command` follows the entry point of the image; `files` (by their absolute paths
@@ -89,7 +89,7 @@ class Service:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Restoring:
+class VolumeRestoreSpec:
     """The data of one member, to be made from a snapshot.
 
     `snapshot` is a file of the panel's machine. `flags` tell etcd's own tool who the
@@ -104,11 +104,11 @@ class Restoring:
     version: str
     flags: tuple[str, ...]
     image: str = ""
-    login: Login | None = None
+    login: EtcdLogin | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Restored:
+class RestoredState:
     """What a member told that was started on a snapshot, and wrote something too.
 
     `hash_kv` and `compact_revision` are those at the revision that was asked for.
@@ -123,7 +123,7 @@ class Restored:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Rescuing:
+class OfflineSnapshotSpec:
     """The data of one member that is to be read though its cluster has no quorum.
 
     A copy of `volume` is made with these `labels`, and a member of the same `version`
@@ -137,14 +137,14 @@ class Rescuing:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Rescued:
+class OfflineDatabase:
     """The member's database with its whole WAL applied, as a local file.
 
     `contents` describes the content where the file is not in etcd's format (fake hosts).
     """
 
     database: Path
-    contents: Restored | None = None
+    contents: RestoredState | None = None
 
 
 class HostDriver(Protocol):
@@ -162,9 +162,11 @@ class HostDriver(Protocol):
 class ReleaseDriver(Protocol):
     """etcd releases on a host: container images or installed binaries."""
 
-    def find_image(self, reference: str) -> ImageSeen | None: ...
+    def find_image(self, reference: str) -> ObservedImage | None: ...
 
-    def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
+    def pull_image(
+        self, reference: str, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         """Fetch an image. Ends early, without error, when `stop()` is true."""
         ...
 
@@ -176,9 +178,9 @@ class ReleaseDriver(Protocol):
 class VolumeDriver(Protocol):
     """Data volumes of members."""
 
-    def find_volume(self, name: str) -> VolumeSeen | None: ...
+    def find_volume(self, name: str) -> ObservedVolume | None: ...
 
-    def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
+    def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
         """Every volume that it made there."""
         ...
 
@@ -198,13 +200,13 @@ class VolumeDriver(Protocol):
 class InstanceDriver(Protocol):
     """Containers or processes that run members."""
 
-    def find_instance(self, name: str) -> InstanceSeen | None: ...
+    def find_instance(self, name: str) -> ObservedInstance | None: ...
 
-    def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
+    def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
         """Every instance that this installation of the panel made on the host."""
         ...
 
-    def create_instance(self, launch: Launch) -> None: ...
+    def create_instance(self, launch: LaunchSpec) -> None: ...
 
     def start_instance(self, instance_id: str) -> None: ...
 
@@ -239,23 +241,27 @@ class InstanceDriver(Protocol):
 class RestoreDriver(Protocol):
     """Snapshot restores and offline access to a member's data."""
 
-    def restore_volume(self, asked: Restoring, progress: Progress, stop: Stop) -> None:
+    def restore_volume(
+        self, asked: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         """Make a volume with what a snapshot holds. One that a worker has left half
         made is made anew."""
         ...
 
-    def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
+    def try_snapshot(
+        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+    ) -> RestoredState:
         """Restore a snapshot into a place that goes again, start a member there whom
         nobody else can reach, and ask it what it holds."""
         ...
 
-    def wal_position(self, asked: Rescuing) -> Position | None:
+    def wal_position(self, asked: OfflineSnapshotSpec) -> Position | None:
         """The last WAL entry in an existing volume; None if it has no WAL."""
         ...
 
     def rescued(
-        self, asked: Rescuing, scratch: Path, stop: Stop
-    ) -> AbstractContextManager[Rescued]:
+        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+    ) -> AbstractContextManager[OfflineDatabase]:
         """Apply a stopped member's WAL in a temporary copy of its volume.
 
         Needs neither a quorum nor credentials. A remote database is downloaded to the
@@ -274,9 +280,9 @@ class Driver(
 class NetworkDriver(Protocol):
     """Virtual networks, on hosts with the `networks` capability."""
 
-    def find_network(self, name: str) -> ObjectSeen | None: ...
+    def find_network(self, name: str) -> ObservedObject | None: ...
 
-    def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
+    def find_networks(self, installation: str) -> tuple[ObservedObject, ...]:
         """Every network that it made there."""
         ...
 
@@ -329,7 +335,7 @@ class NetworkDriver(Protocol):
 class ServiceDriver(Protocol):
     """DNS server containers, on hosts with the `containers` capability."""
 
-    def create_service(self, service: Service) -> None:
+    def create_service(self, service: ServiceSpec) -> None:
         """Make the container; its files are put whenever it is started."""
         ...
 

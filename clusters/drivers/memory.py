@@ -11,27 +11,27 @@ from clusters.core.errors import BackendError
 from clusters.core.instance_config import InstanceConfig
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
-    InstanceSeen,
-    ObjectSeen,
+    ObservedImage,
+    ObservedInstance,
+    ObservedObject,
+    ObservedVolume,
     RunState,
-    VolumeSeen,
 )
 from clusters.core.text import say
 from clusters.drivers.base import (
-    Launch,
-    Progress,
-    Rescued,
-    Rescuing,
-    Restored,
-    Restoring,
-    Service,
-    Stop,
+    LaunchSpec,
+    OfflineDatabase,
+    OfflineSnapshotSpec,
+    ProgressCallback,
+    RestoredState,
+    ServiceSpec,
+    StopCheck,
+    VolumeRestoreSpec,
 )
-from clusters.etcd.pretended import answers, ask
+from clusters.etcd.pretended import call_fake, stream_responses
 from clusters.etcd.wal import Position
 
-_LOOK_SECONDS = 0.05
+_POLL_SECONDS = 0.05
 
 
 class MemoryDriver:
@@ -49,30 +49,34 @@ class MemoryDriver:
                 usable=False, code=error.code, reason=error.text, cure=error.advice
             )
 
-    def find_image(self, reference: str) -> ImageSeen | None:
+    def find_image(self, reference: str) -> ObservedImage | None:
         seen = self._call("find_image", reference)
-        return ImageSeen(**seen) if seen else None
+        return ObservedImage(**seen) if seen else None
 
-    def find_network(self, name: str) -> ObjectSeen | None:
+    def find_network(self, name: str) -> ObservedObject | None:
         seen = self._call("find_network", name)
-        return ObjectSeen(**seen) if seen else None
+        return ObservedObject(**seen) if seen else None
 
-    def find_volume(self, name: str) -> VolumeSeen | None:
+    def find_volume(self, name: str) -> ObservedVolume | None:
         seen = self._call("find_volume", name)
-        return VolumeSeen(**seen) if seen else None
+        return ObservedVolume(**seen) if seen else None
 
-    def find_instance(self, name: str) -> InstanceSeen | None:
+    def find_instance(self, name: str) -> ObservedInstance | None:
         seen = self._call("find_instance", name)
-        return _instance(seen) if seen else None
+        return _parse_instance(seen) if seen else None
 
-    def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
-        return tuple(map(_instance, self._call("find_all", installation)))
+    def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
+        return tuple(map(_parse_instance, self._call("find_all", installation)))
 
-    def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
-        return tuple(ObjectSeen(**o) for o in self._call("find_volumes", installation))
+    def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
+        return tuple(
+            ObservedObject(**o) for o in self._call("find_volumes", installation)
+        )
 
-    def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
-        return tuple(ObjectSeen(**o) for o in self._call("find_networks", installation))
+    def find_networks(self, installation: str) -> tuple[ObservedObject, ...]:
+        return tuple(
+            ObservedObject(**o) for o in self._call("find_networks", installation)
+        )
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
         config = self._call("instance_config", instance_id)
@@ -106,9 +110,13 @@ class MemoryDriver:
         found: str = self._call("endpoint", name, published)
         return found
 
-    def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
+    def pull_image(
+        self, reference: str, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         heard = time.monotonic()
-        lines = answers(self._socket_path, "pull_image", _LOOK_SECONDS, reference)
+        lines = stream_responses(
+            self._socket_path, "pull_image", _POLL_SECONDS, reference
+        )
         with closing(lines):
             for answer in lines:
                 if stop():
@@ -164,33 +172,44 @@ class MemoryDriver:
 
     def restore_volume(
         self,
-        asked: Restoring,
-        progress: Progress,  # noqa: ARG002
-        stop: Stop,  # noqa: ARG002
+        asked: VolumeRestoreSpec,
+        progress: ProgressCallback,  # noqa: ARG002
+        stop: StopCheck,  # noqa: ARG002
     ) -> None:
-        self._call("restore_volume", asked.volume, dict(asked.labels), *_content(asked))
+        self._call(
+            "restore_volume",
+            asked.volume,
+            dict(asked.labels),
+            *_restore_arguments(asked),
+        )
 
-    def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:  # noqa: ARG002
-        told = self._call("try_snapshot", asked.volume, revision, *_content(asked))
-        return Restored(**told)
+    def try_snapshot(
+        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+    ) -> RestoredState:  # noqa: ARG002
+        told = self._call(
+            "try_snapshot", asked.volume, revision, *_restore_arguments(asked)
+        )
+        return RestoredState(**told)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(v for v in self.facts().versions if not v.startswith("3.4."))
 
-    def wal_position(self, asked: Rescuing) -> Position | None:
+    def wal_position(self, asked: OfflineSnapshotSpec) -> Position | None:
         found = self._call("wal_position", asked.volume)
         return Position(*found) if found else None
 
     @contextmanager
-    def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002
+    def rescued(
+        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+    ) -> Iterator[OfflineDatabase]:  # noqa: ARG002
         told = self._call("rescue", asked.volume)
         scratch.write_bytes(bytes.fromhex(told.pop("copy")))
-        yield Rescued(database=scratch, contents=Restored(**told))
+        yield OfflineDatabase(database=scratch, contents=RestoredState(**told))
 
     def remove_volume(self, name: str) -> None:
         self._call("remove_volume", name)
 
-    def create_instance(self, launch: Launch) -> None:
+    def create_instance(self, launch: LaunchSpec) -> None:
         content = asdict(launch) | {"labels": dict(launch.labels)}
         self._call("create_instance", content)
 
@@ -200,7 +219,7 @@ class MemoryDriver:
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
         self._call("put_files", instance_id, dict(files))
 
-    def create_service(self, service: Service) -> None:
+    def create_service(self, service: ServiceSpec) -> None:
         content = asdict(service)
         content |= {"labels": dict(service.labels), "files": dict(service.files)}
         self._call("create_service", content)
@@ -225,15 +244,15 @@ class MemoryDriver:
         self._call(verb, instance_id)
 
     def _call(self, verb: str, *args: Any) -> Any:
-        return ask(self._socket_path, verb, *args)
+        return call_fake(self._socket_path, verb, *args)
 
 
-def _content(asked: Restoring) -> tuple[list[str], str]:
+def _restore_arguments(asked: VolumeRestoreSpec) -> tuple[list[str], str]:
     return list(asked.flags), asked.snapshot.read_bytes().hex()
 
 
-def _instance(seen: Mapping[str, Any]) -> InstanceSeen:
+def _parse_instance(seen: Mapping[str, Any]) -> ObservedInstance:
     networks = tuple(seen["networks"])
-    return InstanceSeen(
+    return ObservedInstance(
         **{**seen, "state": RunState(seen["state"]), "networks": networks}
     )

@@ -16,7 +16,7 @@ def taken_ports(address: str, ports: Iterable[int]) -> Mapping[int, str]:
     taken = [port for port in dict.fromkeys(ports) if not _can_bind(address, port)]
     if not taken:
         return {}
-    return dict.fromkeys(taken, "") | _owners(frozenset(taken))
+    return dict.fromkeys(taken, "") | _find_owners(frozenset(taken))
 
 
 def free_port() -> int:
@@ -44,7 +44,7 @@ def _can_bind(address: str, port: int) -> bool:
     return True
 
 
-def _owners(ports: frozenset[int]) -> dict[int, str]:
+def _find_owners(ports: frozenset[int]) -> dict[int, str]:
     """Whom the system names for each local port; macOS tells only root."""
     try:
         connections = psutil.net_connections("tcp")
@@ -58,10 +58,10 @@ def _owners(ports: frozenset[int]) -> dict[int, str]:
         # The one that listens is the one to name, before its clients.
         if connection.status == psutil.CONN_LISTEN or port not in holders:
             holders[port] = connection.pid
-    return {port: _name(pid) for port, pid in holders.items()}
+    return {port: _describe_process(pid) for port, pid in holders.items()}
 
 
-def _name(pid: int) -> str:
+def _describe_process(pid: int) -> str:
     try:
         return f"{psutil.Process(pid).name()} (pid {pid})"
     except psutil.Error:

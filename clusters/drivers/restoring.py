@@ -4,17 +4,17 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
-from clusters.core.diagnosis import explain
+from clusters.core.diagnosis import explain_log
 from clusters.core.diagnosis.log_lines import read_line
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.snapshots import FILE_DAMAGED, USE_A_COPY
 from clusters.core.text import Text, quote, say
-from clusters.etcd.logins import REFUSED
+from clusters.etcd.logins import CREDENTIALS_REJECTED
 from clusters.etcd.wal import DamagedLogError
 
-TOOL = "etcdutl"
+ETCDUTL_NAME = "etcdutl"
 # The member of a trial: alone, and reached by nobody.
-ALONE = (
+STANDALONE_FLAGS = (
     "--name=trial",
     "--initial-cluster=trial=http://127.0.0.1:2380",
     "--initial-advertise-peer-urls=http://127.0.0.1:2380",
@@ -22,16 +22,16 @@ ALONE = (
 # Without a quota: a database that is nearly full must take one more write.
 NO_QUOTA = "--quota-backend-bytes=-1"
 # A member of a cluster that has lost its majority forgets the others.
-FORGET_OTHERS = "--force-new-cluster"
+FORCE_NEW_CLUSTER = "--force-new-cluster"
 # A single member elects itself; the default timeout would add a second of downtime.
 FAST_ELECTION = ("--heartbeat-interval=10", "--election-timeout=100")
-DATABASE = "member/snap/db"
+DATABASE_PATH = "member/snap/db"
 DATA_DAMAGED = "data_damaged"
 START_SECONDS = 120.0
 _ERROR = re.compile(r"^(?:Error: ?|(?=panic: ))(.+)$", re.MULTILINE)
 
 
-def not_restored(lines: Iterable[str]) -> BackendError:
+def restore_failed_error(lines: Iterable[str]) -> BackendError:
     """The tool ended with an error; only without one is anything restored."""
     written = [line.strip() for line in lines if line.strip()]
     named = _ERROR.findall("\n".join(written))
@@ -45,24 +45,24 @@ def not_restored(lines: Iterable[str]) -> BackendError:
     )
 
 
-def cut_off() -> Unavailable:
+def restore_stopped_error() -> Unavailable:
     return Unavailable(say("The restore was stopped."), code="restore_stopped")
 
 
 @contextmanager
-def login_of_its_time() -> Iterator[None]:
+def explain_snapshot_credentials() -> Iterator[None]:
     """Say of a member on a snapshot why it may refuse a login that is right today."""
     try:
         yield
     except BackendError as error:
-        if error.code != REFUSED:
+        if error.code != CREDENTIALS_REJECTED:
             raise
         raise BackendError(
             say(
                 "The panel's etcd credentials do not work for this snapshot, which "
                 "contains the users and passwords from when it was taken."
             ),
-            code=REFUSED,
+            code=CREDENTIALS_REJECTED,
             advice=say(
                 "Verify a newer snapshot. To verify this one, first set the "
                 "credentials that were valid then."
@@ -70,7 +70,7 @@ def login_of_its_time() -> Iterator[None]:
         ) from error
 
 
-def silent_trial() -> BackendError:
+def verification_failed_error() -> BackendError:
     """Half-restored data looks whole to some releases, but takes no write."""
     return BackendError(
         say("A test member started from the snapshot does not work."),
@@ -79,7 +79,7 @@ def silent_trial() -> BackendError:
     )
 
 
-def data_damaged(why: Text) -> BackendError:
+def data_damaged_error(why: Text) -> BackendError:
     text = say("The member's data is damaged: {why}", why=why)
     return BackendError(text, code=DATA_DAMAGED)
 
@@ -90,17 +90,17 @@ def wal_errors() -> Iterator[None]:
     try:
         yield
     except DamagedLogError as error:
-        raise data_damaged(say("its WAL has an invalid record.")) from error
+        raise data_damaged_error(say("its WAL has an invalid record.")) from error
 
 
-def copy_did_not_start(log: Sequence[str]) -> BackendError:
+def copy_start_error(log: Sequence[str]) -> BackendError:
     """Tell damaged data from a failure of the host, such as a full disk."""
     panics = [line for line in log if line.startswith("panic: ")]
     why = quote(read_line((panics or log or ["-"])[-1]).message, 300)
-    cause = explain(log)
+    cause = explain_log(log)
     is_damaged = cause.code == DATA_DAMAGED if cause else bool(panics)
     if is_damaged:
-        return data_damaged(why)
+        return data_damaged_error(why)
     return BackendError(
         say("etcd did not start on a copy of the member's data: {why}", why=why),
         code="copy_failed",

@@ -9,44 +9,48 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.health import MemberStatus
-from clusters.core.member_rules import Seen, in_turns
+from clusters.core.member_rules import ObservedMembers, get_restart_order
 from clusters.core.replaceable import replace_problems
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine.held_data import has_formed
 from clusters.models import Cluster, Event, Observation, Operation
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE, COPYING, Kind, Via
+from clusters.models.event import LogLine
+from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, OperationKind, Via
 
-REPLACE_PAUSE = timedelta(hours=1)
-CLEAN_UP_PAUSE = timedelta(hours=1)
+REPLACE_COOLDOWN = timedelta(hours=1)
+CLEAN_UP_COOLDOWN = timedelta(hours=1)
 
 
-def begin(
-    cluster: Cluster, kind: Kind, request: Mapping[str, Any], *why: Line, **told: Any
+def start_automatic_operation(
+    cluster: Cluster,
+    kind: OperationKind,
+    request: Mapping[str, Any],
+    *why: LogLine,
+    **told: Any,
 ) -> bool:
     """Start an operation of the panel's own; False when somebody else was faster."""
     try:
         with transaction.atomic():
-            if _is_left_to_people(cluster):
+            if _is_repair_paused(cluster):
                 return False
             operation = Operation.open_for(
                 cluster, kind, request, actor_name="etcdpanel", via=Via.PANEL, **told
             )
             Event.first(operation, *why)
     except IntegrityError:  # somebody changes the cluster just now
-        _end_own_snapshot(cluster)
+        _cancel_automatic_snapshot(cluster)
         return False
     return True
 
 
-def _end_own_snapshot(cluster: Cluster) -> None:
+def _cancel_automatic_snapshot(cluster: Cluster) -> None:
     """What the panel wants to mend does not wait for a copy that it can take later."""
     running = Operation.objects.filter(
         cluster=cluster,
-        kind__in=COPYING,
+        kind__in=READ_ONLY_KINDS,
         via=Via.PANEL,
-        state__in=ACTIVE,
+        state__in=ACTIVE_STATES,
         cancel_requested_at=None,
     )
     running.update(
@@ -54,14 +58,14 @@ def _end_own_snapshot(cluster: Cluster) -> None:
     )
 
 
-def replace_lost(cluster: Cluster, spec: ClusterSpec) -> bool:
+def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
     """Replace a member that was lost for as long as the cluster says, if it says so.
 
     Never one that is only silent, and nobody while the others have no quorum.
     """
     if cluster.replace_after is None or not has_formed(cluster):
         return False
-    if _was_begun(cluster, Kind.REPLACE, REPLACE_PAUSE):
+    if _started_recently(cluster, OperationKind.REPLACE, REPLACE_COOLDOWN):
         return False
     looks = Observation.objects.filter(member__cluster=cluster).select_related("member")
     waited = timedelta(minutes=cluster.replace_after)
@@ -79,11 +83,11 @@ def replace_lost(cluster: Cluster, spec: ClusterSpec) -> bool:
         return False
     text = say("{name} has been lost for too long.", name=name)
     request = {"name": cluster.name, "member": name, "accept": []}
-    why = Line(code="replacement_needed", text=text)
-    return begin(cluster, Kind.REPLACE, request, why)
+    why = LogLine(code="replacement_needed", text=text)
+    return start_automatic_operation(cluster, OperationKind.REPLACE, request, why)
 
 
-def free_space(cluster: Cluster, spec: ClusterSpec) -> bool:
+def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
     """Make room in the database every so many days, if the cluster says so and is well.
 
     Somebody who did it by hand has done it for now.
@@ -91,7 +95,7 @@ def free_space(cluster: Cluster, spec: ClusterSpec) -> bool:
     days = cluster.free_space_days
     if days is None or cluster.created_at > timezone.now() - timedelta(days=days):
         return False
-    if _was_begun(cluster, Kind.FREE_SPACE, timedelta(days=days)):
+    if _started_recently(cluster, OperationKind.FREE_SPACE, timedelta(days=days)):
         return False
     looks = Observation.objects.filter(member__cluster=cluster).select_related("member")
     facts = {look.member.name: look.facts for look in looks if look.member}
@@ -99,12 +103,16 @@ def free_space(cluster: Cluster, spec: ClusterSpec) -> bool:
     if len(serving) < len(spec.peers):
         return False
     leader = next((name for name in serving if facts[name].get("is_leader")), "")
-    members = in_turns(spec, Seen(running=frozenset(serving), leader=leader))
+    members = get_restart_order(
+        spec, ObservedMembers(running=frozenset(serving), leader=leader)
+    )
     text = say(
         "Compaction and defragmentation are scheduled every {days} days.", days=days
     )
-    why = Line(code="free_space_due", text=text)
-    return begin(cluster, Kind.FREE_SPACE, {"members": members}, why)
+    why = LogLine(code="free_space_due", text=text)
+    return start_automatic_operation(
+        cluster, OperationKind.FREE_SPACE, {"members": members}, why
+    )
 
 
 def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
@@ -117,28 +125,30 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
         if data.since
         and now - datetime.fromisoformat(data.since) > timedelta(days=data.days)
     ]
-    old = [data.volume for data in due if _is_there(data.host)]
-    if not old or _was_begun(cluster, Kind.CLEAN_UP, CLEAN_UP_PAUSE):
+    old = [data.volume for data in due if _is_host_usable(data.host)]
+    if not old or _started_recently(cluster, OperationKind.CLEAN_UP, CLEAN_UP_COOLDOWN):
         return False
     text = say(
         "The retention period of old data has ended: {names}", names=", ".join(old)
     )
-    why = Line(code="clean_up_needed", text=text)
-    return begin(cluster, Kind.CLEAN_UP, {"volumes": old}, why)
+    why = LogLine(code="clean_up_needed", text=text)
+    return start_automatic_operation(
+        cluster, OperationKind.CLEAN_UP, {"volumes": old}, why
+    )
 
 
-def _is_there(host: str) -> bool:
+def _is_host_usable(host: str) -> bool:
     looks = Observation.objects.filter(host__name=host)
     return not looks.exclude(status="usable").exists()
 
 
-def _was_begun(cluster: Cluster, kind: Kind, pause: timedelta) -> bool:
+def _started_recently(cluster: Cluster, kind: OperationKind, pause: timedelta) -> bool:
     """One that did not help, or failed, is not repeated immediately."""
     earlier = Operation.objects.filter(cluster=cluster, kind=kind)
     return earlier.filter(created_at__gt=Now() - pause).exists()
 
 
-def _is_left_to_people(cluster: Cluster) -> bool:
+def _is_repair_paused(cluster: Cluster) -> bool:
     """Whether automatic repair was paused since the observation began."""
     rows = Cluster.objects.select_for_update().filter(pk=cluster.pk)
     return any(row.hands_off for row in rows)

@@ -3,72 +3,84 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-from clusters.core.belonging import Heard, is_own, sort_out
+from clusters.core.belonging import CheckedReports, check_cluster_ids, is_own_report
 from clusters.core.identity import as_hex
 from clusters.core.observed import (
     NO_ANSWER,
     MemberReport,
     ObservedCluster,
+    PortHolder,
     RunState,
-    Squatter,
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.topology import quorum
 from clusters.models import Cluster, Observation, Operation
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 
-def known_id(cluster: Cluster, spec: ClusterSpec) -> int:
+def get_expected_cluster_id(cluster: Cluster, spec: ClusterSpec) -> int:
     """The stored ID; for clusters older than this record, the predicted one."""
     return int(cluster.etcd_id, 16) if cluster.etcd_id else spec.predicted_cluster_id()
 
 
-def hear(
+def verify_reports(
     cluster: Cluster,
     spec: ClusterSpec,
     seen: ObservedCluster,
     reports: Mapping[str, MemberReport],
-) -> Heard:
+) -> CheckedReports:
     """The reports of the members, without the answers of strangers at their ports."""
-    own = {known_id(cluster, spec)} - {0}
-    held = _held_ports(spec, seen, reports)
-    if held and not _is_changed_now(cluster):
+    own = {get_expected_cluster_id(cluster, spec)} - {0}
+    held = _find_occupied_ports(spec, seen, reports)
+    if held and not _has_active_operation(cluster):
         reports = {**reports, **held}
-    heard = sort_out(spec, own, reports, running=())
-    if any(said.port_holder == Squatter.ETCD for said in heard.reports.values()):
-        return sort_out(spec, own, reports, _lasting(cluster, spec, seen))
+    heard = check_cluster_ids(spec, own, reports, running=())
+    if any(said.port_holder == PortHolder.ETCD for said in heard.reports.values()):
+        return check_cluster_ids(
+            spec, own, reports, _find_continuously_running(cluster, spec, seen)
+        )
     if not cluster.etcd_id:
-        _keep_id(cluster, spec, heard)
+        _store_cluster_id(cluster, spec, heard)
     return heard
 
 
-def serves_here(spec: ClusterSpec, member: MemberSpec, said: MemberReport) -> bool:
+def is_member_serving(
+    spec: ClusterSpec, member: MemberSpec, said: MemberReport
+) -> bool:
     """Whether it is this cluster's member that answers reads there."""
     if not said.serves:
         return False
     cluster = Cluster.objects.filter(name=spec.name).first()
     if cluster is None:
-        return is_own(spec, member, {spec.predicted_cluster_id()} - {0}, said)
-    own = {known_id(cluster, spec), found_id(cluster)} - {0}
-    return is_own(spec, member, own, said)
+        return is_own_report(spec, member, {spec.predicted_cluster_id()} - {0}, said)
+    own = {
+        get_expected_cluster_id(cluster, spec),
+        get_unexpected_cluster_id(cluster),
+    } - {0}
+    return is_own_report(spec, member, own, said)
 
 
-def without_strangers(
+def exclude_foreign_reports(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Mapping[str, MemberReport]:
     """The reports; whoever is of another cluster counts as silent."""
     cluster = Cluster.objects.filter(name=spec.name).first()
-    own = {known_id(cluster, spec), found_id(cluster)} - {0} if cluster else set()
-    return sort_out(spec, own, reports, running=()).reports
+    own = (
+        {get_expected_cluster_id(cluster, spec), get_unexpected_cluster_id(cluster)}
+        - {0}
+        if cluster
+        else set()
+    )
+    return check_cluster_ids(spec, own, reports, running=()).reports
 
 
-def found_id(cluster: Cluster) -> int:
+def get_unexpected_cluster_id(cluster: Cluster) -> int:
     """With which other ID all members answered at the last look; 0: with none."""
     seen = Observation.objects.filter(cluster=cluster).first()
     return int(seen.facts.get("found_id") or "0", 16) if seen else 0
 
 
-def _held_ports(
+def _find_occupied_ports(
     spec: ClusterSpec, seen: ObservedCluster, reports: Mapping[str, MemberReport]
 ) -> dict[str, MemberReport]:
     """Stopped members whose ports still accept connections.
@@ -77,7 +89,7 @@ def _held_ports(
     one can take as long as a timeout.
     """
     return {
-        member.name: replace(said, port_holder=Squatter.SILENT)
+        member.name: replace(said, port_holder=PortHolder.SILENT)
         for member in spec.peers
         for said in [reports[member.name]]
         for there in [seen.hosts[member.host].instances.get(spec.instance(member))]
@@ -88,12 +100,12 @@ def _held_ports(
     }
 
 
-def _is_changed_now(cluster: Cluster) -> bool:
+def _has_active_operation(cluster: Cluster) -> bool:
     """It may have been started since its host was asked."""
-    return Operation.objects.filter(cluster=cluster, state__in=ACTIVE).exists()
+    return Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).exists()
 
 
-def _lasting(
+def _find_continuously_running(
     cluster: Cluster, spec: ClusterSpec, seen: ObservedCluster
 ) -> frozenset[str]:
     """Members that have run since the last observation, so the answers are theirs: a
@@ -110,7 +122,9 @@ def _lasting(
     )
 
 
-def _keep_id(cluster: Cluster, spec: ClusterSpec, heard: Heard) -> None:
+def _store_cluster_id(
+    cluster: Cluster, spec: ClusterSpec, heard: CheckedReports
+) -> None:
     ids = [said.cluster_id for said in heard.reports.values() if said.serves]
     if len(ids) < quorum(spec.size) or len(set(ids)) > 1 or not ids[0]:
         return

@@ -7,13 +7,13 @@ from dataclasses import replace
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.meeting import DnsKind
 from clusters.core.spec import ClusterSpec
-from clusters.core.subnets import is_proposed
+from clusters.core.subnets import is_auto_subnet
 from clusters.core.text import NOTHING, say
 from clusters.engine import wiring
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 from clusters.engine.lease.owner import current_owner
-from clusters.engine.preflight import findings
-from clusters.engine.preflight.discovery import meeting_findings
+from clusters.engine.preflight import check_host
+from clusters.engine.preflight.discovery import check_discovery
 from clusters.models import Check
 from clusters.models.check import CheckState
 
@@ -22,25 +22,25 @@ def run_check(check_id: uuid.UUID) -> bool:
     """Run one check; False when it no longer exists or another worker runs it."""
     check = Check.objects.filter(pk=check_id).first()
     owner = current_owner()
-    if check is None or not check.claim(owner, wiring.lease()):
+    if check is None or not check.claim(owner, wiring.get_lease_duration()):
         return False
     spec = ClusterSpec.from_json(check.spec)
-    tools = wiring.tools_for(spec)
+    tools = wiring.build_backends(spec)
     lines: list[dict[str, object]] = []
     for finding in _all_findings(spec, tools):
-        lines.append(_kept(check, finding))
-        if not _write(check_id, owner, lines=lines):
+        lines.append(_serialize_finding(check, finding))
+        if not _update_check(check_id, owner, lines=lines):
             return False
-    return _write(check_id, owner, lines=lines, state=CheckState.DONE)
+    return _update_check(check_id, owner, lines=lines, state=CheckState.DONE)
 
 
-def _all_findings(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def _all_findings(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     for host in spec.hosts:
-        yield from findings(spec, host, tools)
-    yield from meeting_findings(spec, tools)
+        yield from check_host(spec, host, tools)
+    yield from check_discovery(spec, tools)
 
 
-def _kept(check: Check, finding: Finding) -> dict[str, object]:
+def _serialize_finding(check: Check, finding: Finding) -> dict[str, object]:
     if check.ports_may_move and finding.code == "port_in_use":
         text = say("{why} The members will use other free ports.", why=finding.text)
         finding = replace(finding, level=FindingLevel.NOTE, text=text, advice=NOTHING)
@@ -53,9 +53,9 @@ def _kept(check: Check, finding: Finding) -> dict[str, object]:
 def _subnet_may_move(check: Check) -> bool:
     """Nobody but the panel itself wrote this subnet down yet."""
     ticket = ClusterSpec.from_json(check.spec).ticket
-    return ticket.dns == DnsKind.MANAGED and is_proposed(ticket.subnet)
+    return ticket.dns == DnsKind.MANAGED and is_auto_subnet(ticket.subnet)
 
 
-def _write(check_id: uuid.UUID, owner: str, **changes: object) -> bool:
+def _update_check(check_id: uuid.UUID, owner: str, **changes: object) -> bool:
     mine = Check.objects.filter(pk=check_id, owner=owner, state=CheckState.RUNNING)
     return bool(mine.update(**changes))

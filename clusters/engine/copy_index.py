@@ -8,9 +8,9 @@ from datetime import timedelta
 from django.db import transaction
 from django.db.models import F, QuerySet
 
-from clusters.engine.pacing import Pace
+from clusters.engine.pacing import Interrupter
 from clusters.models import Cluster, Installation, Place, PlaceCopy, Snapshot
-from clusters.snapshots.places import SnapshotPlace, StoredManifest
+from clusters.snapshots.places import SnapshotDestination, StoredManifest
 
 _CLOCK_SKEW = timedelta(minutes=15)
 
@@ -24,7 +24,9 @@ def unwritten_pins(place: Place) -> QuerySet[PlaceCopy]:
 class CopyIndex:
     """The PlaceCopy rows of one place."""
 
-    def __init__(self, place: Place, files: SnapshotPlace, pace: Pace) -> None:
+    def __init__(
+        self, place: Place, files: SnapshotDestination, pace: Interrupter
+    ) -> None:
         self._destination = place
         self._files = files
         self._interrupter = pace

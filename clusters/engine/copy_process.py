@@ -22,12 +22,12 @@ _POLL_SECONDS = 1.0
 _STOP_SECONDS = 10.0
 
 
-def start(place_id: int, supervisor: int) -> None:
+def start_sync_process(place_id: int, supervisor: int) -> None:
     """Begin a visit unless one is running. It ends with the process `supervisor`."""
     from clusters.engine import places  # not before Django is set up, see `main`
 
     reservation = f"starting-{uuid.uuid4()}"
-    if places.acquire(place_id, reservation) is None:
+    if places.acquire_destination(place_id, reservation) is None:
         return
     arguments = (str(place_id), reservation, str(supervisor))
     # It keeps this working directory, because settings may hold relative paths.
@@ -42,14 +42,18 @@ def start(place_id: int, supervisor: int) -> None:
 
 def main(place_id: str, reservation: str, supervisor: str) -> None:
     stop = threading.Event()
-    threading.Thread(target=_follow, args=(int(supervisor), stop), daemon=True).start()
+    threading.Thread(
+        target=_exit_with_supervisor, args=(int(supervisor), stop), daemon=True
+    ).start()
     django.setup()
     from clusters.engine import places, wiring
 
-    places.visit(int(place_id), wiring.shelf(), stop.is_set, reservation)
+    places.sync_destination(
+        int(place_id), wiring.get_snapshot_catalog(), stop.is_set, reservation
+    )
 
 
-def _follow(pid: int, stop: threading.Event) -> None:
+def _exit_with_supervisor(pid: int, stop: threading.Event) -> None:
     pause = threading.Event()
     with suppress(psutil.NoSuchProcess):
         supervisor = psutil.Process(pid)

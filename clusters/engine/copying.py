@@ -15,47 +15,47 @@ from django.utils import timezone
 from clusters.core.errors import BackendError
 from clusters.core.snapshots import Manifest
 from clusters.core.text import say
-from clusters.disk import refusals_told
+from clusters.disk import translate_os_errors
 from clusters.engine.copy_index import CopyIndex
-from clusters.engine.pacing import Pace
-from clusters.engine.shelf import Shelf
+from clusters.engine.pacing import Interrupter
+from clusters.engine.shelf import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
-from clusters.models.room import keys_in_use
-from clusters.snapshots.places import SnapshotPlace
+from clusters.models.room import get_keys_in_use
+from clusters.snapshots.places import SnapshotDestination
 
-_PIECE_BYTES = 1 << 20
+_CHUNK_BYTES = 1 << 20
 # Not each time: whoever pays for traffic would pay twice.
-_COMPARED_EVERY = timedelta(days=1)
+_READ_BACK_INTERVAL = timedelta(days=1)
 # Codes of errors that say that a copy is wrong, not that the place is out of reach.
-DAMAGED = ("copy_altered", "copy_damaged", "copy_missing")
+DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 
 
-def missing(place: Place) -> QuerySet[Snapshot]:
+def pending_uploads(place: Place) -> QuerySet[Snapshot]:
     """What the panel has and the place has not, the newest first."""
     here = Snapshot.objects.filter(is_here=True, deleted_at=None)
     return here.exclude(copies__place=place).order_by("-taken_at")
 
 
-def deleted(place: Place) -> QuerySet[PlaceCopy]:
+def pending_deletions(place: Place) -> QuerySet[PlaceCopy]:
     copies = PlaceCopy.objects.filter(place=place, snapshot__deleted_at__isnull=False)
-    return copies.exclude(snapshot__key__in=keys_in_use())
+    return copies.exclude(snapshot__key__in=get_keys_in_use())
 
 
-def asked_back(place: Place) -> QuerySet[PlaceCopy]:
+def pending_downloads(place: Place) -> QuerySet[PlaceCopy]:
     """What somebody needs on the panel's disk."""
     wanted = PlaceCopy.objects.filter(place=place, snapshot__wanted_here=True)
     return wanted.filter(snapshot__is_here=False, snapshot__deleted_at=None)
 
 
-class Copier:
+class SnapshotCopier:
     """One visit to a place."""
 
     def __init__(
         self,
         place: Place,
-        files: SnapshotPlace,
-        shelf: Shelf,
-        pace: Pace,
+        files: SnapshotDestination,
+        shelf: SnapshotCatalog,
+        pace: Interrupter,
     ) -> None:
         self._destination = place
         self._files = files
@@ -65,12 +65,12 @@ class Copier:
 
     def download(self, row: Snapshot) -> None:
         """Download one snapshot, unless it arrives from another place first."""
-        with _locked(self._catalog.folder.data(row.key).parent):
-            if not asked_back(self._destination).filter(snapshot=row).exists():
+        with _lock_folder(self._catalog.folder.data(row.key).parent):
+            if not pending_downloads(self._destination).filter(snapshot=row).exists():
                 return
             taken = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
             self._catalog.folder.discard_partial(row.key)
-            pieces = _compared(self._files.read_chunks(row.key), taken.sha256)
+            pieces = _verify_checksum(self._files.read_chunks(row.key), taken.sha256)
             self._catalog.folder.save(taken, self._pace.wrap(pieces), self._pace.check)
             Snapshot.objects.filter(pk=row.pk).update(
                 is_here=True, wanted_here=False, fetched_at=timezone.now()
@@ -78,10 +78,10 @@ class Copier:
 
     def delete_removed(self) -> None:
         """Delete the copies of deleted snapshots, unless another panel needs them."""
-        for copy in deleted(self._destination).select_related("snapshot"):
+        for copy in pending_deletions(self._destination).select_related("snapshot"):
             self._pace.check()
             self.index.read(copy.snapshot.key)
-            if deleted(self._destination).filter(pk=copy.pk).exists():
+            if pending_deletions(self._destination).filter(pk=copy.pk).exists():
                 self._files.remove(copy.snapshot.key)
                 copy.delete()
 
@@ -116,7 +116,7 @@ class Copier:
     def _needs_read_back(self, row: Snapshot) -> bool:
         if self._destination.rejects_checksums:
             return True
-        since = timezone.now() - _COMPARED_EVERY
+        since = timezone.now() - _READ_BACK_INTERVAL
         copies = PlaceCopy.objects.filter(
             place=self._destination, compared_at__gt=since
         )
@@ -125,11 +125,11 @@ class Copier:
     def _read_back(self, copy: PlaceCopy, taken: Manifest) -> None:
         """A server may say yes, and keep something else."""
         try:
-            back = _compared(self._files.read_chunks(taken.key), taken.sha256)
+            back = _verify_checksum(self._files.read_chunks(taken.key), taken.sha256)
             for _piece in self._pace.wrap(back):
                 pass
         except BackendError as error:
-            if error.code in DAMAGED or self._destination.rejects_checksums:
+            if error.code in DAMAGED_COPY_CODES or self._destination.rejects_checksums:
                 self._files.remove(taken.key)
                 copy.delete()
             raise
@@ -138,15 +138,15 @@ class Copier:
 
     def _read(self, key: str) -> Iterator[bytes]:
         path = self._catalog.folder.data(key)
-        with refusals_told(path), path.open("rb") as file:
-            while piece := file.read(_PIECE_BYTES):
+        with translate_os_errors(path), path.open("rb") as file:
+            while piece := file.read(_CHUNK_BYTES):
                 yield piece
 
 
 @contextmanager
-def _locked(folder: Path) -> Iterator[None]:
+def _lock_folder(folder: Path) -> Iterator[None]:
     """Each place has its own process, and two may have the same snapshot."""
-    with refusals_told(folder):
+    with translate_os_errors(folder):
         folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         folder.mkdir(mode=0o700, exist_ok=True)
         handle = os.open(folder, os.O_RDONLY)
@@ -157,7 +157,7 @@ def _locked(folder: Path) -> Iterator[None]:
         os.close(handle)
 
 
-def _compared(pieces: Iterable[bytes], sha256: str) -> Iterator[bytes]:
+def _verify_checksum(pieces: Iterable[bytes], sha256: str) -> Iterator[bytes]:
     """The same, and an error in the end if it was not what was copied."""
     digest = hashlib.sha256()
     for piece in pieces:

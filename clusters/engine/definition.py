@@ -9,8 +9,8 @@ from django.utils import timezone
 from clusters.core.container_settings import SETTINGS
 from clusters.core.identity import as_hex
 from clusters.core.plan import StepKind
-from clusters.core.plan.definition import settled, with_member
-from clusters.core.plan.restoring import set_aside
+from clusters.core.plan.definition import apply_step, with_member
+from clusters.core.plan.restoring import collect_old_data
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.models import (
     Cluster,
@@ -20,13 +20,13 @@ from clusters.models import (
     Operation,
     StepRecord,
 )
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 
 # What was seen of the old member says nothing about the new one.
-_OF_ANOTHER = {StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}
-_OF_A_MEMBER = ("role", "etcd_id", "volume", "initial_cluster", "counts")
-_PORTS = ("client_port", "peer_port")
-_CHANGES = {
+_RESETS_OBSERVATION = {StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}
+_MEMBER_FIELDS = ("role", "etcd_id", "volume", "initial_cluster", "counts")
+_PORT_FIELDS = ("client_port", "peer_port")
+_CHANGES_DEFINITION = {
     StepKind.LEAVE_CLUSTER,
     StepKind.JOIN_CLUSTER,
     StepKind.AWAIT_MEMBER,
@@ -39,7 +39,7 @@ _CHANGES = {
 }
 
 
-def spec_of(operation: Operation) -> ClusterSpec:
+def get_planned_spec(operation: Operation) -> ClusterSpec:
     """The definition as it was frozen: of the plan, or of the way back from it."""
     plan = operation.plan
     if plan is None:
@@ -48,18 +48,18 @@ def spec_of(operation: Operation) -> ClusterSpec:
     return ClusterSpec.from_json(back or plan["spec"])
 
 
-def write(operation: Operation, record: StepRecord) -> None:
+def apply_step_result(operation: Operation, record: StepRecord) -> None:
     """Change the definition as this step, which has succeeded, has changed the world.
 
     Each change counts: who read the definition before must read it again.
     """
     if record.kind == StepKind.FORGET_CLUSTER:
         Cluster.objects.filter(operations=operation).delete()
-    elif record.kind in _CHANGES and operation.plan is not None:
-        _write(operation, record, spec_of(operation))
+    elif record.kind in _CHANGES_DEFINITION and operation.plan is not None:
+        _save_definition(operation, record, get_planned_spec(operation))
 
 
-def drop_newcomers(operation: Operation) -> None:
+def discard_new_members(operation: Operation) -> None:
     """Forget members that an operation was to add when it has touched nothing."""
     names = operation.request.get("joining", ())
     if names and not operation.touched:
@@ -67,15 +67,17 @@ def drop_newcomers(operation: Operation) -> None:
         rows.filter(counts=False, etcd_id="").delete()
 
 
-def _write(operation: Operation, record: StepRecord, target: ClusterSpec) -> None:
+def _save_definition(
+    operation: Operation, record: StepRecord, target: ClusterSpec
+) -> None:
     cluster = Cluster.objects.select_for_update().get(operations=operation)
     before = cluster.to_spec()
-    spec = _changed(before, record, target)
+    spec = _apply_step(before, record, target)
     if spec == before:
         return
     for member in before.members:
-        _write_member(operation, cluster, member, spec)
-    if record.kind in _OF_ANOTHER:
+        _save_member(operation, cluster, member, spec)
+    if record.kind in _RESETS_OBSERVATION:
         Observation.objects.filter(
             member__cluster=cluster, member__name=record.target
         ).delete()
@@ -84,8 +86,8 @@ def _write(operation: Operation, record: StepRecord, target: ClusterSpec) -> Non
         asdict(replace(old, since=old.since or since)) for old in spec.old_data
     ]
     if record.kind == StepKind.COMMIT_DATA:
-        _write_data(cluster, spec)
-        is_whole = operation.kind == Kind.RESTORE
+        _save_restored_identity(cluster, spec)
+        is_whole = operation.kind == OperationKind.RESTORE
         earlier = {
             "spec": before.as_json(),
             "since": since,
@@ -110,7 +112,7 @@ def _write(operation: Operation, record: StepRecord, target: ClusterSpec) -> Non
     )
 
 
-def _write_data(cluster: Cluster, after: ClusterSpec) -> None:
+def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
     """Another cluster to etcd, of which nothing was seen yet."""
     cluster.token, cluster.snapshot = after.token, after.snapshot
     cluster.bind_address = after.bind_address
@@ -118,13 +120,13 @@ def _write_data(cluster: Cluster, after: ClusterSpec) -> None:
     Observation.objects.filter(Q(cluster=cluster) | Q(member__cluster=cluster)).delete()
 
 
-def _changed(
+def _apply_step(
     before: ClusterSpec, record: StepRecord, target: ClusterSpec
 ) -> ClusterSpec:
     """The definition of now, with what this step has changed of it."""
     name = record.target
-    if record.kind in _NOTED:
-        return _NOTED[StepKind(record.kind)](before, record, target)
+    if record.kind in _DEFINITION_ONLY_STEPS:
+        return _DEFINITION_ONLY_STEPS[StepKind(record.kind)](before, record, target)
     if record.kind == StepKind.LEAVE_CLUSTER and name not in target.named:
         known = {old.volume for old in before.old_data}
         new = (old for old in target.old_data if old.volume not in known)
@@ -135,10 +137,10 @@ def _changed(
         member = replace(before.member(name), is_stopped=stays)
         return with_member(before, member)
     asked = replace(before, named=target.named)
-    return replace(settled(asked, record.to_step(), record.result), named=())
+    return replace(apply_step(asked, record.to_step(), record.result), named=())
 
 
-def _configured(
+def _apply_options(
     before: ClusterSpec, record: StepRecord, target: ClusterSpec
 ) -> ClusterSpec:
     """Once the last round is over."""
@@ -148,13 +150,13 @@ def _configured(
     return replace(before, options=target.rounds[-1], **then)
 
 
-def _released(
+def _apply_version(
     before: ClusterSpec, _record: StepRecord, target: ClusterSpec
 ) -> ClusterSpec:
     return replace(before, version=target.version, image=target.image)
 
 
-def _restored(
+def _apply_restore(
     before: ClusterSpec, record: StepRecord, target: ClusterSpec
 ) -> ClusterSpec:
     return replace(
@@ -164,19 +166,19 @@ def _restored(
         token=target.token,
         snapshot=record.result.get("snapshot", target.snapshot),
         bind_address=target.bind_address,
-        old_data=set_aside(before, target),
+        old_data=collect_old_data(before, target),
     )
 
 
 # Steps that change nothing but the definition.
-_NOTED = {
-    StepKind.COMMIT_OPTIONS: _configured,
-    StepKind.COMMIT_VERSION: _released,
-    StepKind.COMMIT_DATA: _restored,
+_DEFINITION_ONLY_STEPS = {
+    StepKind.COMMIT_OPTIONS: _apply_options,
+    StepKind.COMMIT_VERSION: _apply_version,
+    StepKind.COMMIT_DATA: _apply_restore,
 }
 
 
-def _write_member(
+def _save_member(
     operation: Operation, cluster: Cluster, before: MemberSpec, spec: ClusterSpec
 ) -> None:
     rows = Member.objects.filter(cluster=cluster, name=before.name)
@@ -184,15 +186,15 @@ def _write_member(
     if now is None:
         rows.delete()
     elif now != before:
-        changed: dict[str, Any] = {name: getattr(now, name) for name in _OF_A_MEMBER}
+        changed: dict[str, Any] = {name: getattr(now, name) for name in _MEMBER_FIELDS}
         if now.is_stopped != before.is_stopped:
             changed["stopped_by"] = operation.actor_name
             changed["stopped_at"] = timezone.now() if now.is_stopped else None
-        rows.update(**changed, **_place(now))
+        rows.update(**changed, **_get_location_fields(now))
 
 
-def _place(member: MemberSpec) -> dict[str, Any]:
+def _get_location_fields(member: MemberSpec) -> dict[str, Any]:
     """It may be on another host now."""
-    ports = {name: getattr(member, name) for name in _PORTS}
+    ports = {name: getattr(member, name) for name in _PORT_FIELDS}
     host = Host.objects.get(name=member.host)
     return {"host": host, "address": member.address or None, **ports}

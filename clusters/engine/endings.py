@@ -11,43 +11,48 @@ from django.db.models.functions import Now
 from clusters.core.next_move import (
     Continue,
     End,
-    Ended,
-    Hold,
-    Move,
+    EndState,
+    OperationStatus,
+    Pause,
     RollBack,
-    Standing,
-    next_move,
+    Transition,
+    decide_transition,
 )
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Failed
 from clusters.core.plan import PLAN_VERSION, Plan, Step, StepKind
 from clusters.core.plan.data_back import plan_keep_restored
-from clusters.core.plan.order import linked
-from clusters.core.plan.planner import plan_rollback
-from clusters.core.plan.upgrading import plan_no_return
+from clusters.core.plan.order import with_dependencies
+from clusters.core.plan.planner import plan_create_rollback
+from clusters.core.plan.upgrading import plan_commit_version
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, say
 from clusters.core.writes import WRITES_BLOCKED
 from clusters.engine import log_lines, tickets, watch, watch_stores, wiring
-from clusters.engine.definition import drop_newcomers, spec_of
-from clusters.engine.journal import Entry, Journal, cancel_open, failure
-from clusters.engine.moving import return_ports
-from clusters.engine.no_return import is_past_return
-from clusters.engine.observe import observe
-from clusters.engine.planning import pinned
-from clusters.engine.repairs import what_came_of
+from clusters.engine.definition import discard_new_members, get_planned_spec
+from clusters.engine.journal import (
+    Journal,
+    JournalEntry,
+    cancel_open_steps,
+    failure_fields,
+)
+from clusters.engine.moving import release_unused_ports
+from clusters.engine.no_return import is_upgrade_irreversible
+from clusters.engine.observe import inspect_hosts
+from clusters.engine.planning import get_pinned_images
+from clusters.engine.repairs import summarize_repair
 from clusters.engine.restore_rollback import commit_if_started, may_have_served
 from clusters.models import Cluster, Operation, StepRecord
-from clusters.models.operation import Kind, State
-from clusters.models.step import StepState, begin_anew, course_of, is_applied
+from clusters.models.operation import OperationKind, OperationState
+from clusters.models.step import StepState, get_rolling_progress, is_applied, reset_turn
 
 ROLLBACK_DEADLINE = timedelta(minutes=15)
 # Who has paused an operation in which a member did not come back.
-PANEL = "etcdpanel"
+PANEL_ACTOR_NAME = "etcdpanel"
 
 
 @dataclass(frozen=True, slots=True)
-class WayBack:
+class RollbackPlan:
     """The steps that undo an operation, and the definition and the images that they
     work with if they are not those of its plan.
 
@@ -59,10 +64,10 @@ class WayBack:
     spec: ClusterSpec | None = None
     images: Mapping[str, str] = field(default_factory=dict)
     advice: Text = NOTHING
-    to: Ended = Ended.FAILED
+    to: EndState = EndState.FAILED
 
 
-def settle(
+def apply_next_move(
     journal: Journal,
     problem: Failed | None,
     heard: Mapping[str, MemberReport],
@@ -78,15 +83,15 @@ def settle(
     if (is_complete or is_blocked) and not operation.ending:
         _observe(operation, heard)
     move = _decide(journal, problem, is_complete=is_complete)
-    way_back: WayBack | None = None
+    way_back: RollbackPlan | None = None
     while isinstance(move, RollBack) and (way_back is None or way_back.to != move.to):
         # Hosts are asked while nothing is locked; then it is decided once more.
-        way_back = replace(_way_back(operation, move.to), to=move.to)
+        way_back = replace(_plan_rollback(operation, move.to), to=move.to)
         move = _decide(journal, problem, way_back, is_complete=is_complete)
-    return not isinstance(move, End | Hold)
+    return not isinstance(move, End | Pause)
 
 
-def poisoned(journal: Journal) -> None:
+def end_after_crashes(journal: Journal) -> None:
     """The operation crashed its worker several times: a user must check it."""
     problem = Failed(
         code="poison",
@@ -96,10 +101,10 @@ def poisoned(journal: Journal) -> None:
         ),
         advice=say("Check the worker's log, then retry or delete the cluster."),
     )
-    _give_up(journal, State.NEEDS_OPERATOR, problem)
+    _abort(journal, OperationState.NEEDS_OPERATOR, problem)
 
 
-def planned_by_another(journal: Journal) -> None:
+def end_incompatible_plan(journal: Journal) -> None:
     """A panel of another version froze the plan; its steps may mean something else."""
     problem = Failed(
         code="plan_version",
@@ -114,33 +119,35 @@ def planned_by_another(journal: Journal) -> None:
             "delete the cluster and create it again."
         ),
     )
-    _give_up(journal, State.NEEDS_OPERATOR, problem)
+    _abort(journal, OperationState.NEEDS_OPERATOR, problem)
 
 
-def outdated(journal: Journal, problem: Failed) -> None:
+def end_outdated(journal: Journal, problem: Failed) -> None:
     """The definition is outdated, so the operation neither continues nor rolls back."""
 
-    def entry_of(row: Operation) -> Entry:
-        state = State.NEEDS_OPERATOR if row.touched else State.REJECTED
-        return _end(row, state, problem)
+    def entry_of(row: Operation) -> JournalEntry:
+        state = (
+            OperationState.NEEDS_OPERATOR if row.touched else OperationState.REJECTED
+        )
+        return _build_end_entry(row, state, problem)
 
     journal.decide(entry_of)
     _observe(journal.operation, {})
 
 
-def errored(journal: Journal) -> None:
+def end_with_internal_error(journal: Journal) -> None:
     """End after a bug in the panel, which is never blamed on the user."""
     problem = Failed(
         code="internal_error",
         why=say("Internal error. See the worker's log for details."),
         advice=say("Retry the operation. If it fails again, report a bug."),
     )
-    _give_up(journal, State.ERRORED, problem)
+    _abort(journal, OperationState.ERRORED, problem)
 
 
-def _give_up(journal: Journal, state: State, problem: Failed) -> None:
+def _abort(journal: Journal, state: OperationState, problem: Failed) -> None:
     """The panel itself cannot go on, whatever the steps say."""
-    journal.decide(partial(_end, state=state, problem=problem))
+    journal.decide(partial(_build_end_entry, state=state, problem=problem))
 
 
 def _observe(operation: Operation, heard: Mapping[str, MemberReport]) -> None:
@@ -152,43 +159,43 @@ def _observe(operation: Operation, heard: Mapping[str, MemberReport]) -> None:
         return
     watch.observe_cluster(cluster, heard)
     if cluster.serves:
-        watch_stores.look_at(cluster.store.pk)
+        watch_stores.observe_store(cluster.store.pk)
 
 
 def _decide(
     journal: Journal,
     problem: Failed | None,
-    way_back: WayBack | None = None,
+    way_back: RollbackPlan | None = None,
     *,
     is_complete: bool,
-) -> Move:
-    move: Move = Continue()
+) -> Transition:
+    move: Transition = Continue()
 
-    def entry_of(row: Operation) -> Entry | None:
+    def entry_of(row: Operation) -> JournalEntry | None:
         nonlocal move
-        move = next_move(_standing(row), problem, is_complete=is_complete)
+        move = decide_transition(_build_status(row), problem, is_complete=is_complete)
         match move:
             case End(state, why):
-                return _end(row, State(state), why)
-            case Hold(why):
-                return _hold(row, why)
+                return _build_end_entry(row, OperationState(state), why)
+            case Pause(why):
+                return _build_pause_entry(row, why)
             case RollBack(to, why) if way_back is not None and way_back.to == to:
-                return _turn_back(row, to, why, way_back)
+                return _build_rollback_entry(row, to, why, way_back)
         return None
 
     journal.decide(entry_of)
     return move
 
 
-def _standing(row: Operation) -> Standing:
+def _build_status(row: Operation) -> OperationStatus:
     is_cancelled = (
         row.cancel_requested_at is not None and not row.has_started_restored_members
     )
-    return Standing(
+    return OperationStatus(
         rules=row.rules,
         touched=row.touched,
         keep_on_failure=row.keep,
-        ending=Ended(row.ending) if row.ending else None,
+        ending=EndState(row.ending) if row.ending else None,
         may_hold_data=_may_hold_data(row),
         cancelled_by=row.cancel_actor if is_cancelled else None,
         is_delete=row.removes,
@@ -196,7 +203,7 @@ def _standing(row: Operation) -> Standing:
         rolls_back_turn=row.takes_back,
         pauses_on_failure=row.request.get("pause_on_failure", False),
         is_applied=is_applied(row),
-        progress=course_of(row),
+        progress=get_rolling_progress(row),
     )
 
 
@@ -208,11 +215,13 @@ def _may_hold_data(operation: Operation) -> bool:
     return others.filter(touched=True).exists()
 
 
-def _end(row: Operation, state: State, problem: Failed | None) -> Entry:
+def _build_end_entry(
+    row: Operation, state: OperationState, problem: Failed | None
+) -> JournalEntry:
     if problem is not None:
-        why, changes = problem.why, failure(problem)
-    elif state == State.SUCCEEDED:
-        why = row.rules.success or what_came_of(row)
+        why, changes = problem.why, failure_fields(problem)
+    elif state == OperationState.SUCCEEDED:
+        why = row.rules.success or summarize_repair(row)
         changes = {"explanation": why.as_json()}
     else:  # after a rollback: what caused it stays
         why, changes = Text.from_json(row.explanation), {}
@@ -220,24 +229,26 @@ def _end(row: Operation, state: State, problem: Failed | None) -> Entry:
     def close() -> None:
         if problem is not None and problem.code in {"poison", "internal_error"}:
             commit_if_started(row)
-        cancel_open(row)
-        tickets.close(row, state)
-        drop_newcomers(row)
-        return_ports(row)
+        cancel_open_steps(row)
+        tickets.release_token(row, state)
+        discard_new_members(row)
+        release_unused_ports(row)
 
     ended = {"owner": "", "lease_until": None, "finished_at": Now()}
-    line = log_lines.ended(row, state, why)
-    return Entry(line=line, changes={"state": state, **ended, **changes}, body=close)
+    line = log_lines.operation_ended(row, state, why)
+    return JournalEntry(
+        line=line, changes={"state": state, **ended, **changes}, body=close
+    )
 
 
-def _hold(row: Operation, problem: Failed | None) -> Entry:
+def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
     """Stand still, without a worker and without a deadline.
 
     A member that did not come back has a failed step, from which a person lets it go
     on. One that was taken back is as it was before its turn.
     """
-    course = course_of(row)
-    changes: dict[str, Any] = failure(problem) if problem else {}
+    course = get_rolling_progress(row)
+    changes: dict[str, Any] = failure_fields(problem) if problem else {}
     if row.ending and problem is None and course.latest:
         name = course.latest.member
         changes["advice"] = say(
@@ -247,41 +258,43 @@ def _hold(row: Operation, problem: Failed | None) -> Entry:
     def rest() -> None:
         row.steps.filter(rollback=True).delete()
         if problem is not None:
-            _keep_failure(row, problem)
+            _mark_last_step_failed(row, problem)
         elif row.ending and course.latest:
-            begin_anew(row, course.latest)
+            reset_turn(row, course.latest)
 
     changes |= {
         "paused_at": Now(),
-        "pause_actor": row.pause_actor or PANEL,
+        "pause_actor": row.pause_actor or PANEL_ACTOR_NAME,
         "takes_back": False,
         "ending": "",
         "deadline": None,
         "owner": "",
         "lease_until": None,
     }
-    return Entry(line=log_lines.held(row, problem), changes=changes, body=rest)
+    return JournalEntry(
+        line=log_lines.operation_paused(row, problem), changes=changes, body=rest
+    )
 
 
-def _keep_failure(row: Operation, problem: Failed) -> None:
+def _mark_last_step_failed(row: Operation, problem: Failed) -> None:
     """The turn that was under way is not done, whatever became of it."""
     steps = row.steps.exclude(state=StepState.QUEUED)
     last = steps.order_by("seq").last()
     if last is not None and not steps.filter(state=StepState.FAILED).exists():
-        last.state, last.result = StepState.FAILED, failure(problem)
+        last.state, last.result = StepState.FAILED, failure_fields(problem)
         last.message = problem.why.as_json()
         last.save(update_fields=["state", "result", "message"])
 
 
-def _turn_back(
-    row: Operation, ending: Ended, problem: Failed, way_back: WayBack
-) -> Entry:
+def _build_rollback_entry(
+    row: Operation, ending: EndState, problem: Failed, way_back: RollbackPlan
+) -> JournalEntry:
     """Begin the rollback that leads to `ending`; what was open is cancelled, unless it
     is to go on some day."""
 
     def replan() -> None:
-        if ending != Ended.PAUSED:
-            cancel_open(row)
+        if ending != EndState.PAUSED:
+            cancel_open_steps(row)
         row.steps.filter(rollback=True).delete()  # of a member that was taken back
         first = StepRecord.objects.filter(operation=row).count()
         StepRecord.objects.bulk_create(
@@ -292,55 +305,57 @@ def _turn_back(
     if way_back.advice:
         problem = replace(problem, advice=way_back.advice)
     deadline = Now() + ROLLBACK_DEADLINE
-    changes = {"ending": ending, "deadline": deadline, **failure(problem)}
+    changes = {"ending": ending, "deadline": deadline, **failure_fields(problem)}
     if way_back.spec is not None:
         changes["plan"] = {
             **(row.plan or {}),
             "way_back": way_back.spec.as_json(),
             "way_back_images": dict(way_back.images),
         }
-    line = log_lines.turned_back(ending, problem.why)
-    return Entry(line=line, changes=changes, body=replan)
+    line = log_lines.rollback_started(ending, problem.why)
+    return JournalEntry(line=line, changes=changes, body=replan)
 
 
-def _way_back(operation: Operation, to: Ended) -> WayBack:
+def _plan_rollback(operation: Operation, to: EndState) -> RollbackPlan:
     rules = operation.rules.rollback
     if rules and operation.cluster is not None:
-        now, planned = operation.cluster.to_spec(), spec_of(operation)
-        tools = wiring.tools_for(now)
-        if is_past_return(now, planned, tools):
+        now, planned = operation.cluster.to_spec(), get_planned_spec(operation)
+        tools = wiring.build_backends(now)
+        if is_upgrade_irreversible(now, planned, tools):
             advice = say(
                 "All members already run etcd {version}, so they cannot be rolled "
                 "back.",
                 version=planned.version,
             )
-            return WayBack(plan_no_return(planned), planned, advice=advice)
+            return RollbackPlan(plan_commit_version(planned), planned, advice=advice)
         if may_have_served(operation, planned):
             advice = say(
                 "The restored data is kept, because clients may have written to it. "
                 "The pre-restore data is also kept: see the cluster's snapshots."
             )
-            return WayBack(plan_keep_restored(planned), planned, advice=advice)
-        spec = rules.target(now, planned, _stopped(operation))
-        latest = course_of(operation).latest
-        if to == Ended.PAUSED and rules.turn_target and latest:
+            return RollbackPlan(plan_keep_restored(planned), planned, advice=advice)
+        spec = rules.target(now, planned, _get_stopped_members(operation))
+        latest = get_rolling_progress(operation).latest
+        if to == EndState.PAUSED and rules.turn_target and latest:
             spec = rules.turn_target(now, planned, latest)
-        seen = observe(spec, tools)
-        return WayBack(rules.planner(spec, seen), spec, pinned(seen))
+        seen = inspect_hosts(spec, tools)
+        return RollbackPlan(rules.planner(spec, seen), spec, get_pinned_images(seen))
     if operation.plan is None or not (operation.touched or _may_hold_data(operation)):
         cause = say("nothing was created; only the configuration is removed")
         forget = Step(
             kind=StepKind.FORGET_CLUSTER, target=operation.cluster_name, cause=cause
         )
-        return WayBack(linked([forget]))
-    spec = spec_of(operation)
-    return WayBack(plan_rollback(spec, observe(spec, wiring.tools_for(spec))))
+        return RollbackPlan(with_dependencies([forget]))
+    spec = get_planned_spec(operation)
+    return RollbackPlan(
+        plan_create_rollback(spec, inspect_hosts(spec, wiring.build_backends(spec)))
+    )
 
 
-def _stopped(operation: Operation) -> tuple[str, ...]:
+def _get_stopped_members(operation: Operation) -> tuple[str, ...]:
     """Members that the operation has stopped or recreated, the last one first."""
     kinds = [StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER]
-    if operation.kind in {Kind.RESTORE, Kind.RECOVER}:
+    if operation.kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
         kinds.append(StepKind.CREATE_MEMBER)  # a lost member had nothing to stop
     begun = operation.steps.filter(kind__in=kinds, started_at__isnull=False)
     names = begun.order_by("-seq").values_list("target", flat=True)

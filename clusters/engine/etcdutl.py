@@ -2,10 +2,10 @@
 
 from clusters.core.errors import BackendError
 from clusters.core.images import full_reference
-from clusters.core.releases import LINES, Version, known_version
+from clusters.core.releases import MINOR_RELEASES, Version, known_version
 from clusters.core.revisions import CANNOT_RAISE, FIRST_ETCDUTL, FIRST_WITH_BUMP
 from clusters.core.text import say
-from clusters.drivers.restoring import cut_off
+from clusters.drivers.restoring import restore_stopped_error
 from clusters.engine.job import Job
 
 
@@ -35,16 +35,18 @@ def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
         driver.pull_image(reference, job.progress, job.stop)
         found = driver.find_image(reference)
     if found is None:
-        raise cut_off()
+        raise restore_stopped_error()
     return found.pinned
 
 
 def _download(job: Job, host: str) -> str:
     """Try each release line: a mirror may carry only some of them."""
     errors = []
-    for line in sorted(line for line in LINES if line >= FIRST_WITH_BUMP.major_minor):
+    for line in sorted(
+        line for line in MINOR_RELEASES if line >= FIRST_WITH_BUMP.major_minor
+    ):
         try:
-            return ensure_image(job, host, str(LINES[line].newest))
+            return ensure_image(job, host, str(MINOR_RELEASES[line].newest))
         except BackendError as error:
             if job.stop() or not job.backends.drivers[host].facts().usable:
                 raise

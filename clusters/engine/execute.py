@@ -32,15 +32,15 @@ from clusters.engine.steps import (
     volumes,
     writes,
 )
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 
-HANDLERS: dict[StepKind, Handler] = {
+HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.CHECK_HOST: hosts.CheckHost(),
     StepKind.CHECK_DISCOVERY: meeting.CheckDiscovery(),
     StepKind.PULL_IMAGE: images.PullImage(),
     StepKind.CREATE_NETWORK: networks.CreateNetwork(),
     StepKind.JOIN_NETWORK: networks.JoinNetwork(),
-    StepKind.PREPARE_DISCOVERY: meeting.PrepareTicket(),
+    StepKind.PREPARE_DISCOVERY: meeting.PrepareToken(),
     StepKind.ATTACH_STORE: meeting.AttachStore(),
     StepKind.CREATE_DNS: dns.CreateDns(),
     StepKind.START_DNS: dns.StartDns(),
@@ -50,29 +50,29 @@ HANDLERS: dict[StepKind, Handler] = {
     StepKind.START_MEMBER: members.StartMember(),
     StepKind.AWAIT_REGISTRATION: meeting.AwaitRegistration(),
     StepKind.AWAIT_HEALTH: health.AwaitHealth(),
-    StepKind.CHECK_MEMBER: replacing.CheckMember(),
+    StepKind.CHECK_MEMBER: replacing.CheckReplacement(),
     StepKind.CHECK_CHANGE: changing.CheckChange(),
     StepKind.MOVE_LEADER: leading.MoveLeader(),
-    StepKind.HAND_OVER: leading.HandOver(),
+    StepKind.HAND_OVER: leading.HandOverLeadership(),
     StepKind.STOP_MEMBER: stopping.StopMember(),
     StepKind.COMPACT: space.Compact(),
     StepKind.DEFRAGMENT: space.Defragment(),
     StepKind.CLEAR_ALARMS: writes.ClearAlarms(),
     StepKind.VERIFY_WRITES: writes.VerifyWrites(),
     StepKind.TAKE_SNAPSHOT: snapshots.TakeSnapshot(),
-    StepKind.COPY_FIRST: snapshots.CopyFirst(),
-    StepKind.VERIFY_SNAPSHOT: restoring.ProveSnapshot(),
+    StepKind.COPY_FIRST: snapshots.TakeSafetySnapshot(),
+    StepKind.VERIFY_SNAPSHOT: restoring.VerifySnapshot(),
     StepKind.PREPARE_RESTORE: restoring.PrepareRestore(),
-    StepKind.SAVE_PREVIOUS_DATA: rescuing.SaveEarlierData(),
+    StepKind.SAVE_PREVIOUS_DATA: rescuing.SavePreviousData(),
     StepKind.SAVE_RUNNING_DATA: rescuing.SaveRunningData(),
-    StepKind.TAKE_OFFLINE_SNAPSHOT: rescuing.RescueData(),
+    StepKind.TAKE_OFFLINE_SNAPSHOT: rescuing.SaveOfflineSnapshot(),
     StepKind.RESTORE_DATA: restoring.RestoreData(),
-    StepKind.COMMIT_DATA: restoring.KeepData(),
-    StepKind.COMMIT_OPTIONS: changing.KeepOptions(),
+    StepKind.COMMIT_DATA: restoring.CommitRestore(),
+    StepKind.COMMIT_OPTIONS: changing.CommitOptions(),
     StepKind.PREPARE_DOWNGRADE: releases.PrepareDowngrade(),
-    StepKind.COMMIT_VERSION: releases.KeepVersion(),
+    StepKind.COMMIT_VERSION: releases.CommitVersion(),
     StepKind.UNSET_RESTART_POLICY: members.UnsetRestartPolicy(),
-    StepKind.REMOVE_UNKNOWN_MEMBER: membership.RemoveStranger(),
+    StepKind.REMOVE_UNKNOWN_MEMBER: membership.RemoveUnknownMember(),
     StepKind.LEAVE_CLUSTER: membership.LeaveCluster(),
     StepKind.JOIN_CLUSTER: membership.JoinCluster(),
     StepKind.PROMOTE_MEMBER: membership.PromoteMember(),
@@ -91,52 +91,52 @@ HANDLERS: dict[StepKind, Handler] = {
     StepKind.FORGET_CLUSTER: hosts.ForgetCluster(),
 }
 
-_AGAIN = 0.1
-_LONGEST_RETRY = 1.0
+_MIN_RETRY_SECONDS = 0.1
+_MAX_RETRY_SECONDS = 1.0
 # The host says that somebody was quicker: most often an earlier attempt of this step,
 # whose call may still be under way: an engine takes the name first, and shows it last.
-_RACES = {"name_taken", "members_changing"}
+_RACE_CODES = {"name_taken", "members_changing"}
 
 
-def execute(job: Job) -> Outcome:
+def execute_step(job: Job) -> Outcome:
     """One attempt at one step; never raises what the world outside does."""
     handler = HANDLERS[job.step.kind]
     try:
         return _attempt(handler, job)
     except Unavailable as error:
         # An election is over in a moment; an engine that restarts takes longer.
-        retry_in = min(max(_AGAIN, job.waited), _LONGEST_RETRY)
+        retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
         return NotYet(why=error.text, retry_in=retry_in)
     except BackendError as error:
         return Failed(code=error.code, why=error.text, advice=error.advice)
 
 
-def _attempt(handler: Handler, job: Job) -> Outcome:
+def _attempt(handler: StepHandler, job: Job) -> Outcome:
     seen = handler.observe(job)
     outcome = handler.evaluate(job, seen)
     if outcome is not None:
         return outcome
     # The border is before the fence: whoever slept there past its lease is stopped.
-    failpoints.reach(job.step.kind, "before_call")
+    failpoints.trigger_failpoint(job.step.kind, "before_call")
     job.guard()
     with fenced(job.guard):
-        error = _act(handler, job, seen)
-    failpoints.reach(job.step.kind, "after_call")
+        error = _apply(handler, job, seen)
+    failpoints.trigger_failpoint(job.step.kind, "after_call")
     outcome = handler.verify(job, handler.observe(job))
     if outcome is not None:
         return outcome
     if error is not None:
-        return NotYet(why=error.text, retry_in=_AGAIN)
-    return NotYet(why=say("not visible on the host yet"), retry_in=_AGAIN)
+        return NotYet(why=error.text, retry_in=_MIN_RETRY_SECONDS)
+    return NotYet(why=say("not visible on the host yet"), retry_in=_MIN_RETRY_SECONDS)
 
 
-def _act(handler: Handler, job: Job, seen: Any) -> BackendError | None:
+def _apply(handler: StepHandler, job: Job, seen: Any) -> BackendError | None:
     try:
         handler.apply(job, seen)
     except Unavailable:
         raise
     except BackendError as error:
-        if error.code not in _RACES:
+        if error.code not in _RACE_CODES:
             raise
         return error
     return None

@@ -28,7 +28,7 @@ from django.db import connection
 from clusters.core.errors import Unavailable
 from clusters.core.text import quote
 
-BORDERS = (
+BOUNDARIES = (
     "before_intent",
     "after_intent",
     "before_call",
@@ -49,33 +49,33 @@ def _parse(written: str) -> dict[str, str]:
 _ARMED = _parse(os.environ.get("ETCDPANEL_FAILPOINTS", ""))
 
 
-class Placed(Protocol):
+class HasStepKind(Protocol):
     """Whatever is of a kind of step."""
 
     kind: str
 
 
-def reach_all(steps: Iterable[Placed], border: str) -> None:
+def trigger_failpoints(steps: Iterable[HasStepKind], border: str) -> None:
     """Pass a border that several steps pass together."""
     for step in steps:
-        reach(step.kind, border)
+        trigger_failpoint(step.kind, border)
 
 
-def reach(kind: str, border: str) -> None:
+def trigger_failpoint(kind: str, border: str) -> None:
     """Pass a step border; break here when a test asked for it."""
     place = f"{kind}.{border}"
     armed = _ARMED.get(place)
     if armed is None:
         return
     how, _, file = armed.partition("@")
-    is_mine = _is_taken(file) if file else _ARMED.pop(place, None) is not None
+    is_mine = _claim_file(file) if file else _ARMED.pop(place, None) is not None
     if not is_mine:
         return
     mode, _, detail = how.partition(":")
     MODES[mode](detail)
 
 
-def _is_taken(file: str) -> bool:
+def _claim_file(file: str) -> bool:
     """Whether this thread, of all threads and processes, takes the file away."""
     try:
         Path(file).unlink()

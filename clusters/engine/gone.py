@@ -12,7 +12,7 @@ log = logging.getLogger(__name__)
 
 
 @contextmanager
-def unless_gone(row: Model) -> Iterator[None]:
+def ignore_errors_if_deleted(row: Model) -> Iterator[None]:
     """Ignore errors from observing a row that was deleted meanwhile.
 
     The observation may find no members, or store its result for a missing row.
@@ -20,15 +20,15 @@ def unless_gone(row: Model) -> Iterator[None]:
     try:
         yield
     except Exception:
-        if not _is_gone(row):
+        if not _is_deleted(row):
             raise
 
 
 @contextmanager
-def apart(row: Model) -> Iterator[None]:
+def isolate_errors(row: Model) -> Iterator[None]:
     """Log unexpected errors, so that a failed observation does not stop others."""
     try:
-        with unless_gone(row):
+        with ignore_errors_if_deleted(row):
             yield
     except (OperationalError, InterfaceError):
         raise  # the database is away: the others would fail as well
@@ -36,7 +36,7 @@ def apart(row: Model) -> Iterator[None]:
         log.exception("Observing %s failed; the others continue.", row)
 
 
-def _is_gone(row: Model) -> bool:
+def _is_deleted(row: Model) -> bool:
     try:
         row.refresh_from_db(fields=["id"])
     except ObjectDoesNotExist:

@@ -10,22 +10,27 @@ from dataclasses import replace
 from django.db.models import Q
 
 from clusters.core.errors import BackendError
-from clusters.core.observed import ObservedCluster, ObservedHost, RunState, VolumeSeen
+from clusters.core.observed import (
+    ObservedCluster,
+    ObservedHost,
+    ObservedVolume,
+    RunState,
+)
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.writes import WRITES_BLOCKED
 from clusters.drivers.base import Driver
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 from clusters.models import Cluster, Operation
-from clusters.models.operation import Kind, State
+from clusters.models.operation import OperationKind, OperationState
 
 
-def with_data(
-    cluster: Cluster, spec: ClusterSpec, tools: Tools, seen: ObservedCluster
+def inspect_volume_data(
+    cluster: Cluster, spec: ClusterSpec, tools: Backends, seen: ObservedCluster
 ) -> ObservedCluster:
     """The same, with whether the volumes hold data; nothing is said of it before the
     cluster has formed, for then there need not be any."""
     volumes = {
-        name: dict(_volumes(spec, host, tools.drivers[name]))
+        name: dict(_inspect_volumes(spec, host, tools.drivers[name]))
         for name, host in seen.hosts.items()
     }
     is_any_empty = any(
@@ -42,16 +47,18 @@ def with_data(
 
 def has_formed(cluster: Cluster) -> bool:
     """Also true if only the write check of its create failed."""
-    made = Operation.objects.filter(cluster=cluster, kind=Kind.CREATE)
+    made = Operation.objects.filter(cluster=cluster, kind=OperationKind.CREATE)
     return (
         bool(cluster.adopted)
-        or made.filter(Q(state=State.SUCCEEDED) | Q(code=WRITES_BLOCKED)).exists()
+        or made.filter(
+            Q(state=OperationState.SUCCEEDED) | Q(code=WRITES_BLOCKED)
+        ).exists()
     )
 
 
-def _volumes(
+def _inspect_volumes(
     spec: ClusterSpec, host: ObservedHost, driver: Driver
-) -> Iterator[tuple[str, VolumeSeen]]:
+) -> Iterator[tuple[str, ObservedVolume]]:
     for member in spec.on(host.name):
         volume = host.volumes.get(spec.volume(member))
         if volume is None:
@@ -59,11 +66,13 @@ def _volumes(
         instance = host.instances.get(spec.instance(member))
         is_asked = not spec.capabilities.readable_volumes and member.role != Role.PROXY
         if is_asked and instance is not None and instance.state != RunState.RUNNING:
-            volume = _asked(volume, driver, instance.id)
+            volume = _inspect_volume(volume, driver, instance.id)
         yield volume.name, volume
 
 
-def _asked(volume: VolumeSeen, driver: Driver, instance: str) -> VolumeSeen:
+def _inspect_volume(
+    volume: ObservedVolume, driver: Driver, instance: str
+) -> ObservedVolume:
     """An engine that does not say it now is asked again at the next look."""
     try:
         return replace(volume, holds_data=driver.holds_data(instance))

@@ -3,9 +3,14 @@
 from collections.abc import Collection
 from dataclasses import replace
 
-from clusters.core.adoption import Found, FoundMember, FoundVolume, member_of_volume
+from clusters.core.adoption import (
+    FoundMember,
+    FoundResources,
+    FoundVolume,
+    member_of_volume,
+)
 from clusters.core.errors import BackendError
-from clusters.core.observed import InstanceSeen, ObjectSeen, RunState
+from clusters.core.observed import ObservedInstance, ObservedObject, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import Driver
 from clusters.engine import provenance, wiring
@@ -22,8 +27,8 @@ class Inventory:
     def __init__(self, cluster: Cluster, required: str = "") -> None:
         self.cluster = cluster
         self.spec = cluster.to_spec()
-        self.instances: list[tuple[str, InstanceSeen]] = []
-        self._volumes: list[tuple[str, ObjectSeen]] = []
+        self.instances: list[tuple[str, ObservedInstance]] = []
+        self._volumes: list[tuple[str, ObservedObject]] = []
         self._hosts: dict[str, Host] = {}
         hosts = Host.objects.filter(kind=cluster.host_kind).order_by("name")
         for host in hosts.select_related("observation"):
@@ -32,14 +37,14 @@ class Inventory:
         defined |= {old.volume for old in self.spec.old_data}
         others = [seen for _, seen in self._volumes if seen.name not in defined]
         instances = [seen for _, seen in self.instances]
-        self.unrecorded = provenance.unrecorded(cluster, [*instances, *others])
+        self.unrecorded = provenance.find_unrecorded(cluster, [*instances, *others])
 
     @property
     def hosts(self) -> Collection[str]:
         """Those that answered."""
         return self._hosts.keys()
 
-    def inspect(self) -> Found:
+    def inspect(self) -> FoundResources:
         """Read the settings of every instance, and probe those that run."""
         members = {}
         for host, seen in sorted(self.instances, key=self._precedence):
@@ -50,7 +55,7 @@ class Inventory:
             members[seen.member] = FoundMember(
                 host=host, instance=seen, config=config, is_recorded=is_recorded
             )
-        return Found(
+        return FoundResources(
             members={name: self._probe(one) for name, one in members.items()},
             volumes=self._found_volumes(members),
             repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
@@ -89,7 +94,7 @@ class Inventory:
     def _is_defined_on(self, host: str, member: str) -> bool:
         return any(defined.name == member for defined in self.spec.on(host))
 
-    def _precedence(self, found: tuple[str, InstanceSeen]) -> tuple[bool, ...]:
+    def _precedence(self, found: tuple[str, ObservedInstance]) -> tuple[bool, ...]:
         """A member is found twice if it moved, or if two hosts are one engine."""
         host, seen = found
         is_defined = self._is_defined_on(host, seen.member)
@@ -114,12 +119,12 @@ class Inventory:
     def _probe(self, found: FoundMember) -> FoundMember:
         if found.instance.state != RunState.RUNNING:
             return found
-        spec = _alone(self.spec, found)
-        report = probe_members(spec, wiring.tools_for(spec))[found.instance.member]
+        spec = _build_single_member_spec(self.spec, found)
+        report = probe_members(spec, wiring.build_backends(spec))[found.instance.member]
         return replace(found, report=report) if report.reachable else found
 
 
-def _alone(spec: ClusterSpec, found: FoundMember) -> ClusterSpec:
+def _build_single_member_spec(spec: ClusterSpec, found: FoundMember) -> ClusterSpec:
     member = MemberSpec(
         name=found.instance.member,
         host=found.host,

@@ -5,19 +5,25 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from clusters.core.labels import object_labels
-from clusters.core.login import Login
-from clusters.core.observed import HostFacts, MemberReport, ObjectSeen
+from clusters.core.login import EtcdLogin
+from clusters.core.observed import HostFacts, MemberReport, ObservedObject
 from clusters.core.plan import Step
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.discovery.base import Discovery
-from clusters.drivers.base import Driver, NetworkDriver, Progress, Stop, networks_of
-from clusters.engine.meeting import Meeting
-from clusters.engine.shelf import Shelf
+from clusters.drivers.base import (
+    Driver,
+    NetworkDriver,
+    ProgressCallback,
+    StopCheck,
+    networks_of,
+)
+from clusters.engine.meeting import DiscoveryContext
+from clusters.engine.shelf import SnapshotCatalog
 from clusters.etcd.connection import Connection
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Tools:
+class Backends:
     """The backends of one cluster: `drivers` run its members, `etcd` talks to them.
 
     `etcd` takes the definition because an operation changes the members and ports.
@@ -26,13 +32,13 @@ class Tools:
     drivers: Mapping[str, Driver]
     etcd: Callable[[ClusterSpec], Connection]
     discovery: Discovery
-    discovery_context: Meeting
+    discovery_context: DiscoveryContext
     installation: str
     facts: Mapping[str, HostFacts]
     repositories: Mapping[str, str]
     bootstrap_limit: timedelta
-    catalog: Shelf
-    login: Login | None = None
+    catalog: SnapshotCatalog
+    login: EtcdLogin | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,12 +54,12 @@ class Job:
 
     spec: ClusterSpec
     step: Step
-    backends: Tools
+    backends: Backends
     operation: str
     fence: int
     guard: Callable[[], None]
-    stop: Stop
-    progress: Progress
+    stop: StopCheck
+    progress: ProgressCallback
     images: Mapping[str, str] = field(default_factory=dict)
     attempts: int = 1
     reports: dict[str, MemberReport] = field(default_factory=dict)
@@ -95,6 +101,6 @@ class Job:
             fence=self.fence,
         )
 
-    def owns(self, seen: ObjectSeen) -> bool:
+    def owns(self, seen: ObservedObject) -> bool:
         """Whether a thing is this cluster's, and no later claim has made it."""
         return seen.belongs_to(self.backends.installation, self.spec.name)

@@ -28,29 +28,29 @@ from clusters.core.text import Text, say
 from clusters.engine import definition
 from clusters.engine.lease import Lease
 from clusters.models import Event, Operation, StepRecord
-from clusters.models.clock import Clock
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE
-from clusters.models.step import OPEN, StepState
+from clusters.models.clock import DatabaseClock
+from clusters.models.event import LogLine
+from clusters.models.operation import ACTIVE_STATES
+from clusters.models.step import OPEN_STEP_STATES, StepState
 
 log = logging.getLogger(__name__)
 _Result = TypeVar("_Result")
 
 # Wait this long for a restarting database. After that the lease expires and another
 # worker continues.
-DATABASE_PATIENCE = 60.0
+DATABASE_RETRY_SECONDS = 60.0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Entry:
+class JournalEntry:
     """A change of an operation with its line in the log, and what changes with it."""
 
-    line: Line
+    line: LogLine
     changes: Mapping[str, Any]
     body: Callable[[], None]
 
 
-class Asked(NamedTuple):
+class UserRequests(NamedTuple):
     """What people want of a running operation."""
 
     cancel: bool
@@ -64,23 +64,23 @@ class Journal:
     def __init__(self, operation: Operation, lease: timedelta) -> None:
         self.operation = operation
         self.lease = Lease(operation, lease)
-        self.now = Clock(Operation.objects.filter(pk=operation.pk)).now
+        self.now = DatabaseClock(Operation.objects.filter(pk=operation.pk)).now
         self._writes = operation.writes
 
     def write(
         self,
-        lines: Sequence[Line] = (),
+        lines: Sequence[LogLine] = (),
         body: Callable[[], None] | None = None,
         **changes: Any,
     ) -> None:
         """Change the operation, add lines and run `body`, all in one transaction."""
-        persist(lambda: self._write(lines, body, changes))
+        retry_on_database_error(lambda: self._write(lines, body, changes))
         if lines:
-            wakeup.announce(str(self.operation.pk))
+            wakeup.notify_new_lines(str(self.operation.pk))
 
     def _write(
         self,
-        lines: Sequence[Line],
+        lines: Sequence[LogLine],
         body: Callable[[], None] | None,
         changes: dict[str, Any],
     ) -> None:
@@ -131,7 +131,7 @@ class Journal:
         self.operation.plan = plan
         self.write(
             [
-                Line(
+                LogLine(
                     code="planned",
                     text=say("planned steps: {count}", count=len(records)),
                 )
@@ -142,7 +142,7 @@ class Journal:
         )
 
     def begin(
-        self, records: Sequence[StepRecord], lines: Sequence[Line], *, touching: bool
+        self, records: Sequence[StepRecord], lines: Sequence[LogLine], *, touching: bool
     ) -> None:
         """Write the intent of steps that start together."""
         now = self.now()
@@ -160,7 +160,7 @@ class Journal:
         )
         self.operation.touched = self.operation.touched or touching
 
-    def record(self, records: Sequence[StepRecord], lines: Sequence[Line]) -> None:
+    def record(self, records: Sequence[StepRecord], lines: Sequence[LogLine]) -> None:
         """Write steps' results, and what they change in the definition."""
         fields = ["state", "message", "progress", "result", "finished_at"]
         done = [record for record in records if record.state == StepState.SUCCEEDED]
@@ -168,7 +168,7 @@ class Journal:
         def body() -> None:
             _update(records, fields)
             for record in done:
-                definition.write(self.operation, record)
+                definition.apply_step_result(self.operation, record)
 
         # Steps succeeded, so whatever crashed earlier workers is over.
         settled = {"crashes": 0} if done else {}
@@ -179,9 +179,9 @@ class Journal:
     def write_progress(self, records: Sequence[StepRecord]) -> None:
         """Note how far steps are; their lines say nothing of it."""
         self.write(body=lambda: _update(records, ["progress"]))
-        wakeup.announce(str(self.operation.pk))
+        wakeup.notify_new_lines(str(self.operation.pk))
 
-    def decide(self, entry_of: Callable[[Operation], Entry | None]) -> None:
+    def decide(self, entry_of: Callable[[Operation], JournalEntry | None]) -> None:
         """Write what `entry_of` makes of the operation's row.
 
         The row is locked meanwhile: nobody changes the operation, or asks for another
@@ -203,7 +203,7 @@ class Journal:
 
         self.write(body=body)
         if told:
-            wakeup.announce(str(self.operation.pk))
+            wakeup.notify_new_lines(str(self.operation.pk))
 
     def park(self, retry_in: float) -> None:
         """Release the operation until it is worth another attempt."""
@@ -211,20 +211,20 @@ class Journal:
             owner="", lease_until=None, next_run_at=Now() + timedelta(seconds=retry_in)
         )
 
-    def get_user_requests(self) -> Asked:
+    def get_user_requests(self) -> UserRequests:
         """What people have asked for by now; also notices a lost lease."""
-        rows = Operation.objects.filter(pk=self.operation.pk, state__in=ACTIVE)
+        rows = Operation.objects.filter(pk=self.operation.pk, state__in=ACTIVE_STATES)
         columns = ("fence", "cancel_requested_at", "pause_actor", "takes_back")
         row = rows.values_list(*columns).first()
         if row is None or row[0] != self.operation.fence:
             self.lease.lose()
         _fence, cancelled_at, pause_actor, takes_back = row
-        return Asked(cancelled_at is not None, bool(pause_actor), takes_back)
+        return UserRequests(cancelled_at is not None, bool(pause_actor), takes_back)
 
 
-def persist(write: Callable[[], _Result]) -> _Result:
+def retry_on_database_error(write: Callable[[], _Result]) -> _Result:
     """Run a transaction, waiting for a database that is away for a while."""
-    give_up = time.monotonic() + DATABASE_PATIENCE
+    give_up = time.monotonic() + DATABASE_RETRY_SECONDS
     pause = 0.05
     while True:
         try:
@@ -238,7 +238,7 @@ def persist(write: Callable[[], _Result]) -> _Result:
             pause = min(pause * 2, 2.0)
 
 
-def failure(problem: Failed) -> dict[str, Any]:
+def failure_fields(problem: Failed) -> dict[str, Any]:
     """The columns that explain an end."""
     return {
         "code": problem.code,
@@ -252,7 +252,7 @@ def failure(problem: Failed) -> dict[str, Any]:
     }
 
 
-def failure_of(record: StepRecord) -> Failed:
+def load_failure(record: StepRecord) -> Failed:
     """Why a step failed, for the worker that continues after a crash."""
     kept = record.result
     return Failed(
@@ -272,6 +272,8 @@ def _update(records: Sequence[StepRecord], fields: list[str]) -> None:
         record.save(update_fields=fields)
 
 
-def cancel_open(operation: Operation) -> None:
-    open_steps = StepRecord.objects.filter(operation=operation, state__in=OPEN)
+def cancel_open_steps(operation: Operation) -> None:
+    open_steps = StepRecord.objects.filter(
+        operation=operation, state__in=OPEN_STEP_STATES
+    )
     open_steps.update(state=StepState.CANCELLED)

@@ -5,16 +5,20 @@ from collections.abc import Collection
 from django.db import transaction
 from django.utils import timezone
 
-from clusters.core.keeping import dropped, surplus
-from clusters.core.snapshots import Reason
+from clusters.core.keeping import select_expired, select_over_cap
+from clusters.core.snapshots import SnapshotReason
 from clusters.core.storage_warnings import CAPPED, FULL, SUSPENDED
 from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
-from clusters.models.room import Kept, Room, subject_to_cap
+from clusters.models.room import (
+    SnapshotCapacity,
+    SnapshotsByCluster,
+    get_capped_clusters,
+)
 
 _CAPPED_WARNING_SECONDS = 24 * 3600
 
 
-def let_go(clusters: Kept, most_bytes: int) -> None:
+def apply_retention(clusters: SnapshotsByCluster, most_bytes: int) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
@@ -23,11 +27,15 @@ def let_go(clusters: Kept, most_bytes: int) -> None:
     expired = {
         one.key
         for row in SnapshotSchedule.objects.filter(is_stale=False)
-        for one in dropped(clusters.get(str(row.pk), ()), row.rule, now.timestamp())
+        for one in select_expired(
+            clusters.get(str(row.pk), ()), row.rule, now.timestamp()
+        )
     }
     left = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
-    exempt = left.keys() - subject_to_cap()
-    over = {one.key for one in surplus(left, most_bytes, now.timestamp(), exempt)}
+    exempt = left.keys() - get_capped_clusters()
+    over = {
+        one.key for one in select_over_cap(left, most_bytes, now.timestamp(), exempt)
+    }
     copies = PlaceCopy.objects.filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
     lost = over - copied
@@ -36,15 +44,15 @@ def let_go(clusters: Kept, most_bytes: int) -> None:
     own = rows.exclude(copies__is_foreign=True)  # another panel decides on those
     own.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
     capped = [c for c in left if any(one.key in lost for one in left[c])]
-    _record_warnings(_without_room(Room(left, most_bytes)), capped)
+    _record_warnings(_find_full_clusters(SnapshotCapacity(left, most_bytes)), capped)
 
 
-def _without_room(room: Room) -> list[str]:
+def _find_full_clusters(room: SnapshotCapacity) -> list[str]:
     clusters = Cluster.objects.filter(serves="")
     return [
         str(pk)
         for pk, size in clusters.values_list("pk", "observation__facts__db_size")
-        if room.for_next(str(pk), Reason.SCHEDULED) < (size or 1)
+        if room.for_next(str(pk), SnapshotReason.SCHEDULED) < (size or 1)
     ]
 
 

@@ -9,17 +9,17 @@ from collections.abc import Iterator
 
 from clusters.core.errors import BackendError
 from clusters.core.names import instance_name
-from clusters.core.operations import kinds
+from clusters.core.operations import select_kinds
 from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver
 from clusters.engine import provenance, wiring
 from clusters.models import Cluster, Host, Installation, Operation
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 log = logging.getLogger(__name__)
 
 
-def keep_out(host: Host, driver: Driver) -> None:
+def remove_stale_members(host: Host, driver: Driver) -> None:
     """End what is left of members that are elsewhere by now; their data stays.
 
     A cluster of which somebody has paused the automatic repair is left alone.
@@ -27,32 +27,34 @@ def keep_out(host: Host, driver: Driver) -> None:
     for cluster in Cluster.objects.filter(hands_off=False).exclude(old_data=[]):
         spec = cluster.to_spec()
         try:
-            for name in _old_names(spec, host.name):
-                _end(cluster, spec, name, driver)
+            for name in _find_stale_names(spec, host.name):
+                _remove_instance(cluster, spec, name, driver)
         except BackendError as error:
             log.warning("Old members of %s on %s stay: %s", cluster, host, error)
 
 
-def _old_names(spec: ClusterSpec, host: str) -> Iterator[str]:
+def _find_stale_names(spec: ClusterSpec, host: str) -> Iterator[str]:
     here = {member.name for member in spec.on(host)}
     old = dict.fromkeys(old.member for old in spec.old_data if old.host == host)
     return (name for name in old if name not in here)
 
 
-def _end(cluster: Cluster, spec: ClusterSpec, name: str, driver: Driver) -> None:
+def _remove_instance(
+    cluster: Cluster, spec: ClusterSpec, name: str, driver: Driver
+) -> None:
     """By its ID: what an operation makes meanwhile has another one."""
     seen = driver.find_instance(instance_name(spec.name, name))
     if seen is None or not seen.belongs_to(Installation.mark(), spec.name):
         return
-    if seen.id == _id_now(spec, name) or _is_moving(cluster):
+    if seen.id == _get_current_instance_id(spec, name) or _may_be_relocating(cluster):
         return
-    if provenance.unrecorded(cluster, [seen]):
+    if provenance.find_unrecorded(cluster, [seen]):
         return  # a newer member that this database does not know
     driver.remove_instance(seen.id)
     log.warning("The old member %s was ended: its cluster went on.", seen.name)
 
 
-def _id_now(spec: ClusterSpec, name: str) -> str:
+def _get_current_instance_id(spec: ClusterSpec, name: str) -> str:
     """Two hosts may be one engine, whose member is then the one of today."""
     member = next((m for m in spec.members if m.name == name), None)
     if member is None:
@@ -62,8 +64,10 @@ def _id_now(spec: ClusterSpec, name: str) -> str:
     return seen.id if seen else ""
 
 
-def _is_moving(cluster: Cluster) -> bool:
+def _may_be_relocating(cluster: Cluster) -> bool:
     """Members may just be made here, and the definition does not know it yet."""
-    paused = kinds(lambda rules: rules.pauses_health_checks)
-    running = Operation.objects.filter(cluster_name=cluster.name, state__in=ACTIVE)
+    paused = select_kinds(lambda rules: rules.pauses_health_checks)
+    running = Operation.objects.filter(
+        cluster_name=cluster.name, state__in=ACTIVE_STATES
+    )
     return running.filter(kind__in=paused).exists()

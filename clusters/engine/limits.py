@@ -6,8 +6,8 @@ from clusters.core.plan import StepKind
 from clusters.engine.steps.health import WAITS_FOR_QUORUM
 from clusters.models import StepRecord
 
-STEP_LIMIT = timedelta(seconds=90)
-STEP_LIMITS: dict[StepKind, timedelta] = {
+DEFAULT_STEP_TIMEOUT = timedelta(seconds=90)
+STEP_TIMEOUTS: dict[StepKind, timedelta] = {
     StepKind.CHECK_HOST: timedelta(seconds=20),
     StepKind.CHECK_DISCOVERY: timedelta(seconds=20),
     StepKind.PULL_IMAGE: timedelta(minutes=40),
@@ -25,15 +25,15 @@ STEP_LIMITS: dict[StepKind, timedelta] = {
 }
 # The wait for registrations times out first: it knows which members are missing.
 REGISTRATION_SHARE = 0.9
-ROLL_BACK_LIMIT = timedelta(minutes=10)
+ROLLBACK_STEP_TIMEOUT = timedelta(minutes=10)
 
 
-def limit_of(record: StepRecord, bootstrap: timedelta) -> timedelta:
+def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
     """From the first attempt at a step to the last; `bootstrap` is the setting."""
     if record.rollback or record.operation.rules.removes:
-        return ROLL_BACK_LIMIT
+        return ROLLBACK_STEP_TIMEOUT
     if record.kind == StepKind.AWAIT_REGISTRATION:
         return bootstrap * REGISTRATION_SHARE
     if record.kind in WAITS_FOR_QUORUM:
         return bootstrap
-    return STEP_LIMITS.get(StepKind(record.kind), STEP_LIMIT)
+    return STEP_TIMEOUTS.get(StepKind(record.kind), DEFAULT_STEP_TIMEOUT)

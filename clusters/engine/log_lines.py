@@ -5,15 +5,15 @@ from collections.abc import Sequence
 from clusters.core.outcome import Done, Failed, NotYet
 from clusters.core.text import Text, say
 from clusters.models import Operation, StepRecord
-from clusters.models.event import Level, Line
-from clusters.models.operation import State
-from clusters.models.step import course_of
+from clusters.models.event import LogLevel, LogLine
+from clusters.models.operation import OperationState
+from clusters.models.step import get_rolling_progress
 
 
-def begun(records: Sequence[StepRecord]) -> list[Line]:
+def steps_started(records: Sequence[StepRecord]) -> list[LogLine]:
     """One line for each step that starts for the first time."""
     return [
-        Line(
+        LogLine(
             code="step_started",
             step=record.seq,
             text=say("{step}: {cause}", step=_name(record), cause=_cause(record)),
@@ -23,60 +23,62 @@ def begun(records: Sequence[StepRecord]) -> list[Line]:
     ]
 
 
-def done(record: StepRecord, outcome: Done) -> Line:
+def step_done(record: StepRecord, outcome: Done) -> LogLine:
     text = say("{step}: done", step=_name(record))
     if outcome.message:
         text = say("{step}: {message}", step=_name(record), message=outcome.message)
-    return Line(code="step_done", step=record.seq, text=text)
+    return LogLine(code="step_done", step=record.seq, text=text)
 
 
-def waiting(record: StepRecord, outcome: NotYet) -> Line:
+def step_waiting(record: StepRecord, outcome: NotYet) -> LogLine:
     text = say("{step}: {message}", step=_name(record), message=outcome.why)
-    return Line(code="step_waits", step=record.seq, text=text)
+    return LogLine(code="step_waits", step=record.seq, text=text)
 
 
-def failed(record: StepRecord, outcome: Failed) -> Line:
-    return Line(
+def step_failed(record: StepRecord, outcome: Failed) -> LogLine:
+    return LogLine(
         code=outcome.code,
-        level=Level.ERROR,
+        level=LogLevel.ERROR,
         step=record.seq,
         text=say("{step}: {message}", step=_name(record), message=outcome.why),
         data={"evidence": [str(line) for line in outcome.evidence]},
     )
 
 
-def held(operation: Operation, problem: Failed | None) -> Line:
-    how_far = operation.rules.describe_progress(course_of(operation))
+def operation_paused(operation: Operation, problem: Failed | None) -> LogLine:
+    how_far = operation.rules.describe_progress(get_rolling_progress(operation))
     text = say("Paused. {how_far}", how_far=how_far)
     if problem is None:
-        return Line(code="paused", text=text)
+        return LogLine(code="paused", text=text)
     text = say("Paused: {why}", why=problem.why)
-    return Line(code="paused", level=Level.WARN, text=text)
+    return LogLine(code="paused", level=LogLevel.WARN, text=text)
 
 
-def turned_back(ending: str, why: Text) -> Line:
+def rollback_started(ending: str, why: Text) -> LogLine:
     text = say("Rolling back: {why}", why=why)
-    return Line(code="roll_back", level=Level.WARN, text=text, data={"ending": ending})
+    return LogLine(
+        code="roll_back", level=LogLevel.WARN, text=text, data={"ending": ending}
+    )
 
 
-def too_late() -> Line:
+def too_late_to_cancel() -> LogLine:
     text = say(
         "The operation can no longer be cancelled, because it has already removed "
         "resources."
     )
-    return Line(code="too_late_to_cancel", level=Level.WARN, text=text)
+    return LogLine(code="too_late_to_cancel", level=LogLevel.WARN, text=text)
 
 
-def ended(operation: Operation, state: State, why: Text) -> Line:
-    good = state == State.SUCCEEDED
+def operation_ended(operation: Operation, state: OperationState, why: Text) -> LogLine:
+    good = state == OperationState.SUCCEEDED
     what = say(
         "{kind} of {cluster}", kind=operation.kind, cluster=operation.cluster_name
     )
     text = say("{what}: {state}.", what=what, state=state.value)
     if why:
         text = say("{what}: {state}. {why}", what=what, state=state.value, why=why)
-    level = Level.INFO if good else Level.ERROR
-    return Line(code=f"operation_{state.value}", level=level, text=text)
+    level = LogLevel.INFO if good else LogLevel.ERROR
+    return LogLine(code=f"operation_{state.value}", level=level, text=text)
 
 
 def _name(record: StepRecord) -> str:

@@ -7,36 +7,36 @@ from django.db import transaction
 from django.db.models.functions import Now
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
-from clusters.engine.belonging import without_strangers
+from clusters.engine.belonging import exclude_foreign_reports
 from clusters.engine.probes import probe_members
-from clusters.engine.steps.logins import without_quorum
+from clusters.engine.steps.logins import no_quorum_auth_error
 from clusters.models import Cluster, LoginTrial
-from clusters.models.login_trial import LIFETIME, TrialState
+from clusters.models.login_trial import LIFETIME, CredentialTestState
 
 # So long the message of a trial may take before the sweep looks for it.
-_RING_SECONDS = timedelta(seconds=1)
+_MESSAGE_GRACE_PERIOD = timedelta(seconds=1)
 
 
-def waiting_logins() -> list[uuid.UUID]:
+def get_pending_credential_tests() -> list[uuid.UUID]:
     """Trials whose message was lost; those that nobody waits for any more go."""
     LoginTrial.objects.filter(created_at__lt=Now() - LIFETIME).delete()
-    asked = LoginTrial.objects.filter(state=TrialState.ASKED)
-    late = asked.filter(created_at__lt=Now() - _RING_SECONDS)
+    asked = LoginTrial.objects.filter(state=CredentialTestState.ASKED)
+    late = asked.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
     return list(late.values_list("pk", flat=True))
 
 
-def settle(trial_id: uuid.UUID) -> None:
+def run_credential_test(trial_id: uuid.UUID) -> None:
     """Try a login, and keep it only if etcd takes it; doing it twice is harmless."""
     rows = LoginTrial.objects.select_related("cluster")
-    trial = rows.filter(pk=trial_id, state=TrialState.ASKED).first()
+    trial = rows.filter(pk=trial_id, state=CredentialTestState.ASKED).first()
     if trial is None:
         return
     try:
-        _try(trial.cluster.to_spec(), trial.login)
+        _authenticate(trial.cluster.to_spec(), trial.login)
     except BackendError as error:
         problem = {
             "code": error.code,
@@ -44,22 +44,22 @@ def settle(trial_id: uuid.UUID) -> None:
             "advice": error.advice.as_json(),
             "is_away": isinstance(error, Unavailable),
         }
-        trial.end(TrialState.REFUSED, problem)
+        trial.end(CredentialTestState.REFUSED, problem)
         return
     with transaction.atomic():
-        if trial.end(TrialState.KEPT):
+        if trial.end(CredentialTestState.KEPT):
             own = Cluster.objects.filter(pk=trial.cluster_id)
             own.update(sealed_login=trial.sealed_login)
 
 
-def _try(spec: ClusterSpec, login: Login) -> None:
-    tools = wiring.tools_for(spec)
-    reports = without_strangers(spec, probe_members(spec, tools))
+def _authenticate(spec: ClusterSpec, login: EtcdLogin) -> None:
+    tools = wiring.build_backends(spec)
+    reports = exclude_foreign_reports(spec, probe_members(spec, tools))
     there = [m for m in spec.voters if reports[m.name].reachable]
     if not there:
         text = say("No member of {name} answers.", name=spec.name)
         raise Unavailable(text, code="no_member")
     serving = [member for member in there if reports[member.name].serves]
     if not serving:
-        raise without_quorum()
+        raise no_quorum_auth_error()
     tools.etcd(spec).try_login(serving[0].name, login)

@@ -3,38 +3,38 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from clusters.core.meeting import OPEN_ACCESS, StoreAccess, Ticket
-from clusters.core.request import StoreOffer
+from clusters.core.meeting import ANONYMOUS_ACCESS, DiscoveryConfig, StoreAccess
+from clusters.core.request import StoreCandidate
 from clusters.core.spec import BootstrapMode
-from clusters.core.ticketing import path_of
-from clusters.discovery.base import Issuer, NameServers, Registry, WritableRegistry
+from clusters.core.ticketing import discovery_url_path
+from clusters.discovery.base import NameServers, Registry, TokenIssuer, WritableRegistry
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Meeting:
+class DiscoveryContext:
     """What the steps of a mode work with; all is dialled when it is first used.
 
     `store` makes the registry of a ticket whose tokens the panel writes, `service` that
     of the public service; `candidate` is the store's definition, when this panel has one.
     """
 
-    store: Callable[[Ticket], WritableRegistry]
+    store: Callable[[DiscoveryConfig], WritableRegistry]
     service: Callable[[str], Registry]
-    issuer: Callable[[str], Issuer]
+    issuer: Callable[[str], TokenIssuer]
     name_servers: Callable[[tuple[str, ...]], NameServers]
-    candidate: StoreOffer | None = None
-    access: StoreAccess = OPEN_ACCESS
+    candidate: StoreCandidate | None = None
+    access: StoreAccess = ANONYMOUS_ACCESS
     dns_image: str = ""
     old_dns_image: str = ""
 
-    def registry(self, mode: BootstrapMode, ticket: Ticket) -> Registry:
+    def registry(self, mode: BootstrapMode, ticket: DiscoveryConfig) -> Registry:
         if mode == BootstrapMode.DISCOVERY_PUBLIC:
             return self.service(ticket.service)
         return self.store(ticket)
 
 
-def key_of(mode: BootstrapMode, ticket: Ticket) -> str:
+def get_registry_key(mode: BootstrapMode, ticket: DiscoveryConfig) -> str:
     """By which a registry knows a ticket: the token, or the path of its URL."""
     if mode == BootstrapMode.DISCOVERY_V3:
         return ticket.token
-    return path_of(ticket.url)
+    return discovery_url_path(ticket.url)

@@ -13,25 +13,27 @@ from clusters.core.errors import BackendError
 from clusters.core.plan.definition import with_member
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.topology import free_block
-from clusters.engine.job import Tools
-from clusters.engine.ports import lent_to_others
+from clusters.engine.job import Backends
+from clusters.engine.ports import get_ports_of_other_clusters
 from clusters.models import Cluster, Host, Member, Operation, PortLease
 
-_TRIES = 20
+_MAX_ATTEMPTS = 20
 
 
-def settle_moved(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ClusterSpec:
+def allocate_relocation_ports(
+    cluster: Cluster, spec: ClusterSpec, tools: Backends
+) -> ClusterSpec:
     """The definition with ports that are free where its members go."""
     rows = cluster.members.select_related("host")
     for row in rows:
         member = spec.member(row.name)
         if member.host != row.host.name:
             with suppress(BackendError):  # the check of the host says it
-                spec = _settled(cluster, row, spec, tools)
+                spec = _allocate_member_ports(cluster, row, spec, tools)
     return spec
 
 
-def return_ports(operation: Operation) -> None:
+def release_unused_ports(operation: Operation) -> None:
     """Once it is over, members have the ports of the place where they are."""
     if not operation.request.get("places"):
         return
@@ -40,23 +42,23 @@ def return_ports(operation: Operation) -> None:
         row.leases.exclude(host=row.host_id, port__in=own).delete()
 
 
-def _settled(
-    cluster: Cluster, row: Member, spec: ClusterSpec, tools: Tools
+def _allocate_member_ports(
+    cluster: Cluster, row: Member, spec: ClusterSpec, tools: Backends
 ) -> ClusterSpec:
     member = spec.member(row.name)
     driver, pair = tools.drivers[member.host], (member.client_port, member.peer_port)
-    taken = lent_to_others(member.host, cluster)
+    taken = get_ports_of_other_clusters(member.host, cluster)
     taken |= {
         port
         for other in spec.members
         if other.name != member.name
         for port in (other.client_port, other.peer_port)
     }
-    for _ in range(_TRIES):
+    for _ in range(_MAX_ATTEMPTS):
         is_free = taken.isdisjoint(pair)
         if is_free and not driver.busy_ports(spec.bind_address, pair):
             moved = replace(member, client_port=pair[0], peer_port=pair[1])
-            if _lend(row, moved):
+            if _lease_ports(row, moved):
                 return with_member(spec, moved)
         taken |= set(pair)
         block = free_block(1, taken)
@@ -66,7 +68,7 @@ def _settled(
     return spec
 
 
-def _lend(row: Member, moved: MemberSpec) -> bool:
+def _lease_ports(row: Member, moved: MemberSpec) -> bool:
     """False when a create was faster."""
     host = Host.objects.get(name=moved.host)
     wanted = {moved.client_port, moved.peer_port}

@@ -5,10 +5,12 @@ from contextlib import suppress
 from clusters.core.errors import BackendError
 from clusters.core.releases import Version
 from clusters.core.spec import ClusterSpec
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 
 
-def is_past_return(now: ClusterSpec, planned: ClusterSpec, tools: Tools) -> bool:
+def is_upgrade_irreversible(
+    now: ClusterSpec, planned: ClusterSpec, tools: Backends
+) -> bool:
     """etcd lets no older member start once all members work as the newer one.
 
     Whoever does not answer is not counted: while one is down, they do not.

@@ -8,40 +8,44 @@ from clusters.core.errors import BackendError
 from clusters.core.images import full_reference
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
     ObservedCluster,
     ObservedHost,
+    ObservedImage,
 )
 from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver, networks_of
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 
-_Seen = TypeVar("_Seen")
+_Observed = TypeVar("_Observed")
 # Questions to one host at a time.
-_AT_ONCE = 4
+_MAX_CONCURRENT_CALLS = 4
 
 
-def observe(spec: ClusterSpec, tools: Tools) -> ObservedCluster:
+def inspect_hosts(spec: ClusterSpec, tools: Backends) -> ObservedCluster:
     """Look at every host of a cluster, side by side."""
     with ThreadPoolExecutor(max_workers=max(len(spec.hosts), 1)) as threads:
-        seen = threads.map(lambda host: _observe_host(spec, host, tools), spec.hosts)
+        seen = threads.map(
+            lambda host: _inspect_or_mark_unusable(spec, host, tools), spec.hosts
+        )
         hosts = {host.name: host for host in seen}
     return ObservedCluster(installation=tools.installation, hosts=hosts)
 
 
-def look_at(spec: ClusterSpec, host: str, tools: Tools) -> ObservedHost:
+def inspect_host(spec: ClusterSpec, host: str, tools: Backends) -> ObservedHost:
     """One host, a few questions at a time; BackendError when it does not answer."""
-    with ThreadPoolExecutor(max_workers=_AT_ONCE) as threads:
+    with ThreadPoolExecutor(max_workers=_MAX_CONCURRENT_CALLS) as threads:
         try:
-            return _look(spec, host, tools, threads)
+            return _query_host(spec, host, tools, threads)
         except BackendError:
             threads.shutdown(cancel_futures=True)
             raise
 
 
-def _observe_host(spec: ClusterSpec, host: str, tools: Tools) -> ObservedHost:
+def _inspect_or_mark_unusable(
+    spec: ClusterSpec, host: str, tools: Backends
+) -> ObservedHost:
     try:
-        return look_at(spec, host, tools)
+        return inspect_host(spec, host, tools)
     except BackendError as error:
         facts = HostFacts(
             usable=False, code=error.code, reason=error.text, cure=error.advice
@@ -49,12 +53,14 @@ def _observe_host(spec: ClusterSpec, host: str, tools: Tools) -> ObservedHost:
         return ObservedHost(name=host, facts=facts)
 
 
-def _look(
-    spec: ClusterSpec, host: str, tools: Tools, threads: ThreadPoolExecutor
+def _query_host(
+    spec: ClusterSpec, host: str, tools: Backends, threads: ThreadPoolExecutor
 ) -> ObservedHost:
     driver, members = tools.drivers[host], spec.on(host)
-    instances = _ask(threads, driver.find_instance, map(spec.instance, members))
-    volumes = _ask(threads, driver.find_volume, map(spec.volume, members))
+    instances = _submit_lookups(
+        threads, driver.find_instance, map(spec.instance, members)
+    )
+    volumes = _submit_lookups(threads, driver.find_volume, map(spec.volume, members))
     reference = spec.version
     if spec.capabilities.images:
         reference = full_reference(spec.image, tools.repositories[host], spec.version)
@@ -63,8 +69,8 @@ def _look(
             name=host,
             facts=HostFacts(usable=True),
             image=driver.find_image(reference),
-            volumes=_found(volumes),
-            instances=_found(instances),
+            volumes=_collect_found(volumes),
+            instances=_collect_found(instances),
         )
     networks = networks_of(driver)
     image = threads.submit(driver.find_image, reference)
@@ -79,8 +85,8 @@ def _look(
         facts=HostFacts(usable=True),
         image=image.result(),
         network=network.result(),
-        volumes=_found(volumes),
-        instances=_found(instances),
+        volumes=_collect_found(volumes),
+        instances=_collect_found(instances),
         dns=dns.result() if dns else None,
         dns_image=today,
         old_dns_image=earlier,
@@ -90,22 +96,24 @@ def _look(
 
 
 def _dns_images(
-    driver: Driver, tools: Tools
-) -> tuple[ImageSeen | None, ImageSeen | None]:
+    driver: Driver, tools: Backends
+) -> tuple[ObservedImage | None, ObservedImage | None]:
     """That of this panel; when it is not there, that of an earlier one."""
     if found := driver.find_image(tools.discovery_context.dns_image):
         return found, None
     return None, driver.find_image(tools.discovery_context.old_dns_image)
 
 
-def _ask(
+def _submit_lookups(
     threads: ThreadPoolExecutor,
-    find: Callable[[str], _Seen | None],
+    find: Callable[[str], _Observed | None],
     names: Iterable[str],
-) -> dict[str, Future[_Seen | None]]:
+) -> dict[str, Future[_Observed | None]]:
     return {name: threads.submit(find, name) for name in names}
 
 
-def _found(asked: Mapping[str, Future[_Seen | None]]) -> dict[str, _Seen]:
+def _collect_found(
+    asked: Mapping[str, Future[_Observed | None]],
+) -> dict[str, _Observed]:
     seen = {name: answer.result() for name, answer in asked.items()}
     return {name: thing for name, thing in seen.items() if thing is not None}

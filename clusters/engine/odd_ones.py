@@ -1,24 +1,30 @@
 """Members that answer with other data than the rest: etcd itself does not notice."""
 
-from clusters.core.snapshots import Manifest, odd_members
+from clusters.core.snapshots import Manifest, get_divergent_members
 from clusters.models import Cluster, Operation, Snapshot
-from clusters.models.operation import Kind, State
+from clusters.models.operation import OperationKind, OperationState
 
 # After them a member has another copy.
-_MENDING = (Kind.REPLACE, Kind.RESTORE, Kind.RECOVER, Kind.REMOVE, Kind.RESIZE)
+_REPLACES_DATA = (
+    OperationKind.REPLACE,
+    OperationKind.RESTORE,
+    OperationKind.RECOVER,
+    OperationKind.REMOVE,
+    OperationKind.RESIZE,
+)
 
 
-def odd_ones(cluster: Cluster) -> tuple[str, ...]:
+def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
     """As each snapshot compares them, which is every hour where there is a schedule."""
     kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     newest = kept.order_by("-taken_at").first()
-    odd = odd_members(Manifest.from_json(newest.manifest)) if newest else ()
+    odd = get_divergent_members(Manifest.from_json(newest.manifest)) if newest else ()
     if newest is None or not odd:
         return ()
     since = Operation.objects.filter(
         cluster=cluster,
-        kind__in=_MENDING,
-        state=State.SUCCEEDED,
+        kind__in=_REPLACES_DATA,
+        state=OperationState.SUCCEEDED,
         finished_at__gt=newest.taken_at,
     )
     return () if since.exists() else odd

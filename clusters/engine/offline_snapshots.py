@@ -13,24 +13,33 @@ from functools import partial
 from pathlib import Path
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.identity import known_id
-from clusters.core.snapshots import Copy, Manifest, Reason, like
+from clusters.core.identity import as_hex_or_empty
+from clusters.core.snapshots import (
+    DataComparison,
+    Manifest,
+    SnapshotReason,
+    build_create_body,
+)
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
-from clusters.disk import refusals_told
-from clusters.drivers.base import Rescued, Rescuing
-from clusters.drivers.restoring import DATA_DAMAGED, cut_off, data_damaged
+from clusters.disk import translate_os_errors
+from clusters.drivers.base import OfflineDatabase, OfflineSnapshotSpec
+from clusters.drivers.restoring import (
+    DATA_DAMAGED,
+    data_damaged_error,
+    restore_stopped_error,
+)
 from clusters.engine.etcdutl import ensure_image
 from clusters.engine.job import Job
-from clusters.engine.odd_ones import odd_ones
+from clusters.engine.odd_ones import find_divergent_members
 from clusters.etcd.wal import Position
 from clusters.models import Cluster
-from clusters.snapshots.pages import DamagedError, mapped, newest_meta
+from clusters.snapshots.pages import DamagedDatabaseError, map_file, newest_meta
 from clusters.snapshots.reading import read_contents
 
 NOTHING_LEFT = "nothing_left"
-_PIECE = 1024**2
+_CHUNK_BYTES = 1024**2
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,20 +47,20 @@ class _Source:
     """A member whose WAL is readable."""
 
     member: MemberSpec
-    volume: Rescuing
+    volume: OfflineSnapshotSpec
     position: Position
 
 
 def save_most_advanced(
-    job: Job, members: Sequence[MemberSpec], reason: Reason
+    job: Job, members: Sequence[MemberSpec], reason: SnapshotReason
 ) -> Manifest:
     """Save the data of the member with the most up-to-date log; `job.spec` names the
     volumes. A member is passed over only if its data is damaged, or if the others have
     every acknowledged write too."""
     cluster = Cluster.objects.get(name=job.spec.name)
-    divergent = odd_ones(cluster)
+    divergent = find_divergent_members(cluster)
     with ThreadPoolExecutor() as threads:
-        found = threads.map(partial(_source, job), members)
+        found = threads.map(partial(_read_source, job), members)
     sources = sorted(
         filter(None, found),
         key=lambda source: (source.position, source.member.name not in divergent),
@@ -63,7 +72,7 @@ def save_most_advanced(
     while sources:
         has_majority = len(sources) >= majority
         best = sources.pop(0)
-        manifest = _manifest(job, cluster, best, reason)
+        manifest = _build_manifest(job, cluster, best, reason)
         try:
             return _save(job, best, replace(manifest, has_quorum=has_majority))
         except Unavailable:
@@ -79,7 +88,7 @@ def save_most_advanced(
     )
 
 
-def _source(job: Job, member: MemberSpec) -> _Source | None:
+def _read_source(job: Job, member: MemberSpec) -> _Source | None:
     spec, driver = job.spec, job.backends.drivers[member.host]
     seen = driver.find_volume(spec.volume(member))
     if seen is None or not job.owns(seen):
@@ -87,7 +96,7 @@ def _source(job: Job, member: MemberSpec) -> _Source | None:
     image = job.images.get(member.host) or ensure_image(
         job, member.host, spec.version, spec.image
     )
-    volume = Rescuing(
+    volume = OfflineSnapshotSpec(
         volume=seen.name, labels=job.labels, version=spec.version, image=image
     )
     try:
@@ -104,20 +113,24 @@ def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
     # The snapshot folder deletes partial files that a killed worker leaves behind.
     # The key still has revision 0, so it is not that of the finished snapshot.
     scratch = shelf.folder.data(manifest.key).with_suffix(".db.part")
-    with refusals_told(scratch.parent):
+    with translate_os_errors(scratch.parent):
         scratch.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     try:
         with driver.rescued(source.volume, scratch, job.stop) as rescued:
             manifest = _with_contents(manifest, rescued)
-            return shelf.save(manifest, _as_snapshot(job, rescued.database), job.guard)
+            return shelf.save(
+                manifest, _stream_as_snapshot(job, rescued.database), job.guard
+            )
     finally:
         scratch.unlink(missing_ok=True)
 
 
-def _manifest(job: Job, cluster: Cluster, source: _Source, reason: Reason) -> Manifest:
+def _build_manifest(
+    job: Job, cluster: Cluster, source: _Source, reason: SnapshotReason
+) -> Manifest:
     """Everything but the contents of the database."""
     spec, name = job.spec, source.member.name
-    members = {voter.name: Copy.UNKNOWN.value for voter in spec.voters}
+    members = {voter.name: DataComparison.UNKNOWN.value for voter in spec.voters}
     return Manifest(
         cluster=cluster.name,
         cluster_uuid=str(cluster.pk),
@@ -127,24 +140,24 @@ def _manifest(job: Job, cluster: Cluster, source: _Source, reason: Reason) -> Ma
         compact_revision=0,
         hash_kv=0,
         keys=0,
-        members=members | {name: Copy.SAME.value},
+        members=members | {name: DataComparison.SAME.value},
         has_quorum=False,
         member=name,
-        member_id=known_id(spec.member_id(source.member)),
+        member_id=as_hex_or_empty(spec.member_id(source.member)),
         raft_term=source.position.term,
         etcd_version=spec.version,
         authentication=False,
-        create=like(spec),
+        create=build_create_body(spec),
         operation=job.operation,
         reason=reason,
     )
 
 
-def _with_contents(manifest: Manifest, rescued: Rescued) -> Manifest:
+def _with_contents(manifest: Manifest, rescued: OfflineDatabase) -> Manifest:
     try:
         contents = rescued.contents or read_contents(rescued.database)
-    except DamagedError as error:
-        raise data_damaged(say("its database has an invalid page.")) from error
+    except DamagedDatabaseError as error:
+        raise data_damaged_error(say("its database has an invalid page.")) from error
     return replace(
         manifest,
         revision=contents.revision,
@@ -154,16 +167,16 @@ def _with_contents(manifest: Manifest, rescued: Rescued) -> Manifest:
     )
 
 
-def _as_snapshot(job: Job, database: Path) -> Iterator[bytes]:
+def _stream_as_snapshot(job: Job, database: Path) -> Iterator[bytes]:
     """As etcd sends it: the pages without the preallocated rest, then their SHA-256."""
     digest, current = hashlib.sha256(), 0
     with database.open("rb") as file:
-        with mapped(file) as data:
+        with map_file(file) as data:
             meta = newest_meta(data)
             total = meta.size if meta else len(data)
-        while piece := file.read(min(_PIECE, total - current)):
+        while piece := file.read(min(_CHUNK_BYTES, total - current)):
             if job.stop():
-                raise cut_off()
+                raise restore_stopped_error()
             digest.update(piece)
             yield piece
             current += len(piece)

@@ -13,8 +13,8 @@ from datetime import datetime, timedelta
 from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
 from clusters.core.observed import (
-    InstanceSeen,
-    ObjectSeen,
+    ObservedInstance,
+    ObservedObject,
     Orphan,
     OrphanKind,
     RunState,
@@ -23,16 +23,16 @@ from clusters.drivers.base import Driver
 from clusters.engine.health.listings import Listing
 from clusters.models import Cluster, Host, Observation, Operation
 from clusters.models.clock import database_now
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 log = logging.getLogger(__name__)
 
 # The minimum age of an orphan before it is removed.
-AGE = timedelta(minutes=10)
+MIN_ORPHAN_AGE = timedelta(minutes=10)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class _Known:
+class _KnownClusters:
     """The clusters that things may belong to, read before the host was listed."""
 
     clusters: frozenset[str]
@@ -45,26 +45,28 @@ class _Known:
 def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
     """Return the listed objects that belong to no known cluster, each with the time
     when it was first found. Without a listing, return the stored ones."""
-    before = _before(host)
+    before = _load_previous_orphans(host)
     if listing is None:
         return tuple(before.values())
-    known = _known()  # after the listing: what was made meanwhile is known by now
+    known = (
+        _load_known_clusters()
+    )  # after the listing: what was made meanwhile is known by now
     now = _now(host).isoformat()
     return tuple(
         Orphan(
             kind=kind.value,
             name=seen.name,
-            cluster=_cluster(seen),
-            state=seen.state.value if isinstance(seen, InstanceSeen) else "",
+            cluster=_get_cluster_label(seen),
+            state=seen.state.value if isinstance(seen, ObservedInstance) else "",
             since=before[seen.id].since if seen.id in before else now,
             id=seen.id,
         )
-        for kind, seen in _all_of(listing)
-        if not known.has(_cluster(seen))
+        for kind, seen in _list_objects(listing)
+        if not known.has(_get_cluster_label(seen))
     )
 
 
-def _all_of(listing: Listing) -> Iterator[tuple[OrphanKind, ObjectSeen]]:
+def _list_objects(listing: Listing) -> Iterator[tuple[OrphanKind, ObservedObject]]:
     for instance in listing.instances.values():
         yield OrphanKind.INSTANCE, instance
     for volume in listing.volumes.values():
@@ -73,24 +75,24 @@ def _all_of(listing: Listing) -> Iterator[tuple[OrphanKind, ObjectSeen]]:
         yield OrphanKind.NETWORK, network
 
 
-def remove_safe(
+def remove_safe_orphans(
     orphans: tuple[Orphan, ...], host: Host, driver: Driver
 ) -> tuple[Orphan, ...]:
     """Remove instances that were never started, and return the remaining orphans.
 
     What ran once, and every volume, may hold data: a user removes it.
     """
-    before = _now(host) - AGE
+    before = _now(host) - MIN_ORPHAN_AGE
     return tuple(
         orphan
         for orphan in orphans
         if datetime.fromisoformat(orphan.since) >= before
         or orphan.state != RunState.CREATED
-        or not _removed(orphan, driver)
+        or not _try_remove(orphan, driver)
     )
 
 
-def _removed(orphan: Orphan, driver: Driver) -> bool:
+def _try_remove(orphan: Orphan, driver: Driver) -> bool:
     try:
         seen = driver.find_instance(orphan.name)
         if seen is None or seen.id != orphan.id or seen.state != RunState.CREATED:
@@ -110,19 +112,19 @@ def _now(host: Host) -> datetime:
     return database_now(Host.objects.filter(pk=host.pk))
 
 
-def _known() -> _Known:
-    active = Operation.objects.filter(state__in=ACTIVE)
-    return _Known(
+def _load_known_clusters() -> _KnownClusters:
+    active = Operation.objects.filter(state__in=ACTIVE_STATES)
+    return _KnownClusters(
         busy=frozenset(active.values_list("cluster_name", flat=True)),
         clusters=frozenset(Cluster.objects.values_list("name", flat=True)),
     )
 
 
-def _before(host: Host) -> Mapping[str, Orphan]:
+def _load_previous_orphans(host: Host) -> Mapping[str, Orphan]:
     seen = Observation.objects.filter(host=host).first()
     kept = seen.facts.get("orphans", ()) if seen else ()
     return {row["id"]: Orphan(**row) for row in kept}
 
 
-def _cluster(seen: ObjectSeen) -> str:
+def _get_cluster_label(seen: ObservedObject) -> str:
     return seen.labels.get(f"{LABEL}.cluster", "")

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from django.db import transaction
 
-from clusters.core.adoption import has_left, running_spec
+from clusters.core.adoption import derive_running_spec, has_left
 from clusters.core.errors import BackendError
 from clusters.core.identity import as_hex
 from clusters.core.observed import MemberReport, ObservedCluster, RunState
@@ -15,14 +15,14 @@ from clusters.core.outdated import (
     ALWAYS_ALLOWED,
     CAUSE,
     CODE,
-    Outdated,
-    differences,
+    OutdatedDefinition,
+    describe_differences,
 )
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text
 from clusters.engine import provenance
-from clusters.engine.belonging import known_id
+from clusters.engine.belonging import get_expected_cluster_id
 from clusters.engine.inventory import Inventory
 from clusters.models import Cluster, Operation, StepRecord
 from clusters.models.step import StepState
@@ -82,43 +82,48 @@ class DefinitionGuard:
         # The preflight of a create reports leftovers of another cluster of its name.
         names = {member.name for member in inventory.spec.members}
         return any(
-            provenance.creator_of(seen) == operation.pk
+            provenance.get_creator_id(seen) == operation.pk
             or (operation.touched and seen.member in names)
             for _, seen in inventory.instances
             if seen.id in inventory.unrecorded
         )
 
     def _raise_if_outdated(self, inventory: Inventory) -> None:
-        outdated = compare(inventory)
+        outdated = compare_with_hosts(inventory)
         if outdated or inventory.unrecorded:
             raise OutdatedError(outdated.differences if outdated else ())
 
 
-def compare(inventory: Inventory) -> Outdated | None:
+def compare_with_hosts(inventory: Inventory) -> OutdatedDefinition | None:
     """None if the definition is current, or if a host stops answering meanwhile."""
     cluster, spec = inventory.cluster, inventory.spec
-    if not inventory.unrecorded and not _missing(inventory):
+    if not inventory.unrecorded and not _find_missing_voters(inventory):
         return None
     try:
         found = inventory.inspect()
     except BackendError:
         return None
-    have_left = any(has_left(spec, member, found) for member in _missing(inventory))
+    have_left = any(
+        has_left(spec, member, found) for member in _find_missing_voters(inventory)
+    )
     unchanged = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
     if not (inventory.unrecorded or have_left) or not unchanged.exists():
         return None
-    running, known = running_spec(spec, found), as_hex(known_id(cluster, spec))
-    return Outdated(
+    running, known = (
+        derive_running_spec(spec, found),
+        as_hex(get_expected_cluster_id(cluster, spec)),
+    )
+    return OutdatedDefinition(
         generation=cluster.generation,
         spec=running,
         cluster_id=found.cluster_id or known,
-        differences=tuple(differences(spec, running, found, known)),
+        differences=tuple(describe_differences(spec, running, found, known)),
         unrecorded=tuple(sorted(inventory.unrecorded)),
         unidentified=() if found.listed else tuple(map(running.volume, running.peers)),
     )
 
 
-def _missing(inventory: Inventory) -> list[MemberSpec]:
+def _find_missing_voters(inventory: Inventory) -> list[MemberSpec]:
     """Voters without an instance, except those that this panel began to remove."""
     present = {seen.member for _, seen in inventory.instances}
     leaving = StepRecord.objects.filter(
@@ -133,12 +138,12 @@ def _missing(inventory: Inventory) -> list[MemberSpec]:
     ]
 
 
-def observe(
+def detect_outdated(
     cluster: Cluster,
     spec: ClusterSpec,
     seen: ObservedCluster,
     reports: Mapping[str, MemberReport],
-) -> Outdated | None:
+) -> OutdatedDefinition | None:
     """For the periodic check, which lists the hosts only when there is a reason."""
     instances = [i for host in seen.hosts.values() for i in host.instances.values()]
     expected = [m for m in spec.members if seen.hosts[m.host].facts.usable]
@@ -150,10 +155,10 @@ def observe(
     has_reason = (
         len(instances) < len(expected)
         or any(len(report.members) > len(spec.peers) for report in reports.values())
-        or provenance.unrecorded(cluster, instances)
+        or provenance.find_unrecorded(cluster, instances)
         or stopped.exists()
     )
-    return compare(Inventory(cluster)) if has_reason else None
+    return compare_with_hosts(Inventory(cluster)) if has_reason else None
 
 
 def store_adopted_ids(

@@ -8,14 +8,14 @@ from django.db import InterfaceError, OperationalError, connection
 
 from clusters.engine.periodic import repeat_in_background
 
-_LOOK_SECONDS = 5.0
+_POLL_SECONDS = 5.0
 
 
 class Interrupted(Exception):  # noqa: N818 (no error)
     """The worker is to end, or somebody waits for something else."""
 
 
-class Pace:
+class Interrupter:
     """Asks every few seconds whether to go on, beside the work.
 
     Libraries take the pieces of a copy in threads of their own, which are to have
@@ -27,7 +27,7 @@ class Pace:
         self._interrupted = threading.Event()
 
     def polling(self) -> AbstractContextManager[None]:
-        return repeat_in_background(_LOOK_SECONDS, self._poll)
+        return repeat_in_background(_POLL_SECONDS, self._poll)
 
     def check(self) -> None:
         """Raise Interrupted if it is time to go."""

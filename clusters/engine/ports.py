@@ -5,61 +5,61 @@ from dataclasses import replace
 from django.db import IntegrityError
 
 from clusters.core.plan.definition import with_member
-from clusters.core.ports import may_move, move
+from clusters.core.ports import can_reallocate_ports, reallocate_ports
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import free_block
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 from clusters.engine.journal import Journal
 from clusters.models import Cluster, Host, PortLease
-from clusters.models.event import Line
+from clusters.models.event import LogLine
 
-_TRIES = 20
+_MAX_ATTEMPTS = 20
 
 
-def settle_ports(
-    journal: Journal, cluster: Cluster, spec: ClusterSpec, tools: Tools
+def reallocate_busy_ports(
+    journal: Journal, cluster: Cluster, spec: ClusterSpec, tools: Backends
 ) -> ClusterSpec:
     """The definition, moved to free ports where the panel had chosen taken ones.
 
     Named ports stay: when they are in use, the check of the host says so.
     """
     request = ClusterRequest.from_json(journal.operation.request)
-    if not may_move(request):
+    if not can_reallocate_ports(request):
         return spec
-    for _ in range(_TRIES):
-        moved = _free(spec, request, cluster, tools)
+    for _ in range(_MAX_ATTEMPTS):
+        moved = _move_to_free_ports(spec, request, cluster, tools)
         if moved == spec:
             break
         try:
-            _write(journal, cluster, moved)
+            _save_ports(journal, cluster, moved)
         except IntegrityError:  # a create lent one of these ports just now
             continue
         return moved
     return spec
 
 
-def settle_newcomers(
-    journal: Journal, cluster: Cluster, spec: ClusterSpec, tools: Tools
+def reallocate_new_member_ports(
+    journal: Journal, cluster: Cluster, spec: ClusterSpec, tools: Backends
 ) -> ClusterSpec:
     """The same for members that are to join."""
     for member in [m for m in spec.peers if m.waits_to_join and not m.counts]:
-        free = _free_pair(spec, member, cluster, tools)
+        free = _find_free_pair(spec, member, cluster, tools)
         if free != (member.client_port, member.peer_port):
             moved = replace(member, client_port=free[0], peer_port=free[1])
             spec = with_member(spec, moved)
-            _write(journal, cluster, spec, moved)
+            _save_ports(journal, cluster, spec, moved)
     return spec
 
 
-def _free_pair(
-    spec: ClusterSpec, member: MemberSpec, cluster: Cluster, tools: Tools
+def _find_free_pair(
+    spec: ClusterSpec, member: MemberSpec, cluster: Cluster, tools: Backends
 ) -> tuple[int, int]:
     driver, pair = tools.drivers[member.host], (member.client_port, member.peer_port)
-    taken = lent_to_others(member.host, cluster)
+    taken = get_ports_of_other_clusters(member.host, cluster)
     taken |= {p for m in spec.members for p in (m.client_port, m.peer_port)}
-    for _ in range(_TRIES):
+    for _ in range(_MAX_ATTEMPTS):
         busy = driver.busy_ports(spec.bind_address, pair)
         if not busy:
             return pair
@@ -71,26 +71,28 @@ def _free_pair(
     return member.client_port, member.peer_port
 
 
-def _free(
-    spec: ClusterSpec, request: ClusterRequest, cluster: Cluster, tools: Tools
+def _move_to_free_ports(
+    spec: ClusterSpec, request: ClusterRequest, cluster: Cluster, tools: Backends
 ) -> ClusterSpec:
     """The definition on ports that nobody uses; as it is when there are none."""
     moved = spec
     taken: dict[str, set[int]] = {}
-    for _ in range(_TRIES):
-        busy = _busy(moved, tools)
+    for _ in range(_MAX_ATTEMPTS):
+        busy = _find_busy_ports(moved, tools)
         if not busy:
             return moved
         for host, ports in busy.items():
-            taken.setdefault(host, lent_to_others(host, cluster)).update(ports)
-        found = move(moved, request, taken)
+            taken.setdefault(host, get_ports_of_other_clusters(host, cluster)).update(
+                ports
+            )
+        found = reallocate_ports(moved, request, taken)
         if found is None:
             break
         moved = found
     return spec
 
 
-def _busy(spec: ClusterSpec, tools: Tools) -> dict[str, set[int]]:
+def _find_busy_ports(spec: ClusterSpec, tools: Backends) -> dict[str, set[int]]:
     found = {}
     for host in spec.hosts:
         ports = [p for m in spec.on(host) for p in (m.client_port, m.peer_port)]
@@ -100,13 +102,13 @@ def _busy(spec: ClusterSpec, tools: Tools) -> dict[str, set[int]]:
     return found
 
 
-def lent_to_others(host: str, cluster: Cluster) -> set[int]:
+def get_ports_of_other_clusters(host: str, cluster: Cluster) -> set[int]:
     """The ports of a host that other clusters have."""
     others = PortLease.objects.filter(host__name=host).exclude(member__cluster=cluster)
     return set(others.values_list("port", flat=True))
 
 
-def _write(
+def _save_ports(
     journal: Journal,
     cluster: Cluster,
     spec: ClusterSpec,
@@ -134,4 +136,4 @@ def _write(
         client=first.client_port,
         peer=first.peer_port,
     )
-    journal.write([Line(code="ports_moved", text=text)], body)
+    journal.write([LogLine(code="ports_moved", text=text)], body)

@@ -12,20 +12,20 @@ import uuid
 from collections.abc import Collection
 
 from clusters.core.names import LABEL
-from clusters.core.observed import InstanceSeen, ObjectSeen
-from clusters.core.operations import kinds
+from clusters.core.observed import ObservedInstance, ObservedObject
+from clusters.core.operations import select_kinds
 from clusters.core.plan import StepKind
 from clusters.models import Cluster, Operation, StepRecord
-from clusters.models.operation import State
+from clusters.models.operation import OperationState
 
 
-def unrecorded(cluster: Cluster, objects: Collection[ObjectSeen]) -> set[str]:
+def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> set[str]:
     """The IDs of those that no recorded operation created and no user adopted."""
     adopted = cluster.adopted.get("objects", ())
     creators = {
         seen.id: creator
         for seen in objects
-        if seen.id not in adopted and (creator := creator_of(seen))
+        if seen.id not in adopted and (creator := get_creator_id(seen))
     }
     rows = Operation.objects.only("kind", "state").in_bulk(set(creators.values()))
     return {
@@ -35,23 +35,27 @@ def unrecorded(cluster: Cluster, objects: Collection[ObjectSeen]) -> set[str]:
     }
 
 
-def creator_of(seen: ObjectSeen) -> uuid.UUID | None:
+def get_creator_id(seen: ObservedObject) -> uuid.UUID | None:
     try:
         return uuid.UUID(seen.labels.get(f"{LABEL}.operation", ""))
     except ValueError:
         return None
 
 
-def _has_created(operation: Operation | None, seen: ObjectSeen) -> bool:
+def _has_created(operation: Operation | None, seen: ObservedObject) -> bool:
     """An operation that was active in the backup may have continued after it."""
     if operation is None:
         return False
-    if operation.state == State.SUCCEEDED or not isinstance(seen, InstanceSeen):
+    if operation.state == OperationState.SUCCEEDED or not isinstance(
+        seen, ObservedInstance
+    ):
         return True
     steps = StepRecord.objects.filter(
         operation=operation, target=seen.member, fence__gt=0
     )
     # Taking one member back recreates it in rollback steps that are then deleted.
-    if operation.kind in kinds(lambda r: bool(r.rollback and r.rollback.turn_target)):
+    if operation.kind in select_kinds(
+        lambda r: bool(r.rollback and r.rollback.turn_target)
+    ):
         return steps.exists()
     return steps.filter(kind=StepKind.CREATE_MEMBER).exists()

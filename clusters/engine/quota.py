@@ -2,7 +2,7 @@
 
 from clusters.core.alarms import NEARLY_FULL
 from clusters.core.plan import StepKind
-from clusters.core.space import Space
+from clusters.core.space import SpaceUsage
 from clusters.core.writes import larger_quota
 from clusters.models import Cluster, StepRecord
 
@@ -10,7 +10,9 @@ from clusters.models import Cluster, StepRecord
 _DEFRAGMENTED = 0.98
 
 
-def proposed_quota(cluster: Cluster, space: Space | None, revision: int) -> int | None:
+def propose_quota(
+    cluster: Cluster, space: SpaceUsage | None, revision: int
+) -> int | None:
     """None unless the database is nearly full of current keys.
 
     Old revisions count as in use, so this is only known while no key has changed since

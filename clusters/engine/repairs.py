@@ -6,44 +6,44 @@ A restart erases from the host how a member had stopped, so the repair stores it
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
-from clusters.core.diagnosis.exits import how_ended, when_ended
-from clusters.core.observed import InstanceSeen, ObservedCluster, RunState
+from clusters.core.diagnosis.exits import describe_exit, format_exit_time
+from clusters.core.observed import ObservedCluster, ObservedInstance, RunState
 from clusters.core.plan import StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say, say_count
 from clusters.models import Cluster, Observation, Operation, StepRecord
-from clusters.models.event import Level, Line
+from clusters.models.event import LogLevel, LogLine
 from clusters.models.step import StepState
 
-_BACK = (StepKind.AWAIT_MEMBER, StepKind.AWAIT_PROXY)
-_STARTED = (StepKind.START_MEMBER, StepKind.START_PROXY)
+_AWAIT_STEPS = (StepKind.AWAIT_MEMBER, StepKind.AWAIT_PROXY)
+_START_STEPS = (StepKind.START_MEMBER, StepKind.START_PROXY)
 
 
 @dataclass(frozen=True, slots=True)
-class End:
+class MemberExit:
     """How one member had ended, and its last lines."""
 
     member: str
     description: Text
     lines: tuple[str, ...]
 
-    def as_line(self) -> Line:
+    def as_line(self) -> LogLine:
         data = {"member": self.member, "evidence": list(self.lines)}
-        return Line(
-            code="member_ended", level=Level.WARN, text=self.description, data=data
+        return LogLine(
+            code="member_ended", level=LogLevel.WARN, text=self.description, data=data
         )
 
 
-def ends_of(
+def collect_exits(
     cluster: Cluster, spec: ClusterSpec, seen: ObservedCluster, names: Collection[str]
-) -> tuple[End, ...]:
+) -> tuple[MemberExit, ...]:
     """Of the members that are brought back, by the look that was just kept."""
     rows = Observation.objects.filter(member__cluster=cluster)
     facts = dict(rows.values_list("member__name", "facts"))
     return tuple(
-        End(
+        MemberExit(
             member.name,
-            _how(spec, member, seen, facts.get(member.name, {})),
+            _describe_exit(spec, member, seen, facts.get(member.name, {})),
             tuple(facts.get(member.name, {}).get("evidence", ())),
         )
         for member in spec.members
@@ -51,7 +51,7 @@ def ends_of(
     )
 
 
-def told(ends: Collection[End]) -> Text:
+def format_exits(ends: Collection[MemberExit]) -> Text:
     """All of them in one text."""
     whole = NOTHING
     for end in ends:
@@ -63,17 +63,19 @@ def told(ends: Collection[End]) -> Text:
     return whole
 
 
-def evidence_of(ends: Collection[End]) -> list[str]:
+def collect_exit_evidence(ends: Collection[MemberExit]) -> list[str]:
     """Their last lines, with their names where there are several."""
-    return [line for end in ends for line in _headed(end, is_alone=len(ends) == 1)]
+    return [
+        line for end in ends for line in _format_log_lines(end, is_alone=len(ends) == 1)
+    ]
 
 
-def what_came_of(operation: Operation) -> Text:
+def summarize_repair(operation: Operation) -> Text:
     """Who is back, and how it had ended."""
     done = StepRecord.objects.filter(operation=operation, state=StepState.SUCCEEDED)
     done = done.order_by("seq")
-    back = done.filter(kind__in=_BACK).values_list("target", flat=True)
-    started = done.filter(kind__in=_STARTED).values_list("target", flat=True)
+    back = done.filter(kind__in=_AWAIT_STEPS).values_list("target", flat=True)
+    started = done.filter(kind__in=_START_STEPS).values_list("target", flat=True)
     before = Text.from_json(operation.explanation)
     if back:
         what = say_count(
@@ -98,7 +100,7 @@ def what_came_of(operation: Operation) -> Text:
     return say("{first} {then}", first=what, then=before) if before else what
 
 
-def _how(
+def _describe_exit(
     spec: ClusterSpec,
     member: MemberSpec,
     seen: ObservedCluster,
@@ -114,18 +116,18 @@ def _how(
         return say("{member} was not started.", member=member.name)
     # What was read in its log says more.
     read = Text.from_json(facts["why"]) if facts.get("evidence") else NOTHING
-    return _ended(member.name, instance, read or how_ended(instance))
+    return _format_exit(member.name, instance, read or describe_exit(instance))
 
 
-def _ended(member: str, instance: InstanceSeen, how: Text) -> Text:
-    if when := when_ended(instance):
+def _format_exit(member: str, instance: ObservedInstance, how: Text) -> Text:
+    if when := format_exit_time(instance):
         return say(
             "{member} stopped at {when} UTC. {how}", member=member, when=when, how=how
         )
     return say("{member} stopped. {how}", member=member, how=how)
 
 
-def _headed(end: End, *, is_alone: bool) -> Iterator[str]:
+def _format_log_lines(end: MemberExit, *, is_alone: bool) -> Iterator[str]:
     if end.lines and not is_alone:
         yield f"{end.member}:"
     yield from end.lines

@@ -4,16 +4,16 @@ from django.utils import timezone
 
 from clusters.core.errors import BackendError
 from clusters.core.plan import StepKind
-from clusters.core.plan.planner import runs
+from clusters.core.plan.planner import is_member_running
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.topology import quorum
-from clusters.drivers.base import Rescuing
+from clusters.drivers.base import OfflineSnapshotSpec
 from clusters.engine import definition, wiring
-from clusters.engine.job import Tools
-from clusters.engine.observe import look_at
-from clusters.engine.steps.restore_state import commit_result
+from clusters.engine.job import Backends
+from clusters.engine.observe import inspect_host
+from clusters.engine.steps.restore_state import build_commit_result
 from clusters.models import Operation
-from clusters.models.step import OPEN, StepState
+from clusters.models.step import OPEN_STEP_STATES, StepState
 
 # etcdutl writes its entries in term 1; the first leader writes in a later one.
 _RESTORED_TERM = 1
@@ -26,11 +26,13 @@ def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
     """
     if not operation.has_started_restored_members:
         return False
-    tools = wiring.tools_for(planned)
+    tools = wiring.build_backends(planned)
     try:
-        hosts = {host: look_at(planned, host, tools) for host in planned.hosts}
+        hosts = {host: inspect_host(planned, host, tools) for host in planned.hosts}
         # Count first: without a quorum, no WAL gets a new term after it was read.
-        running = sum(runs(planned, m, hosts[m.host]) for m in planned.voters)
+        running = sum(
+            is_member_running(planned, m, hosts[m.host]) for m in planned.voters
+        )
         return running >= quorum(len(planned.voters)) or any(
             _had_leader(planned, member, tools) for member in planned.voters
         )
@@ -42,23 +44,27 @@ def commit_if_started(operation: Operation) -> None:
     """For a restore that ends without a rollback, after an internal error or repeated
     crashes: store the volumes that its members were started on. Otherwise a repair or
     a retry would return to the old ones."""
-    record = operation.steps.filter(kind=StepKind.COMMIT_DATA, state__in=OPEN).first()
+    record = operation.steps.filter(
+        kind=StepKind.COMMIT_DATA, state__in=OPEN_STEP_STATES
+    ).first()
     if record is None or not operation.has_started_restored_members:
         return
-    record.result = commit_result(str(operation.pk), definition.spec_of(operation))
+    record.result = build_commit_result(
+        str(operation.pk), definition.get_planned_spec(operation)
+    )
     record.state, record.finished_at = StepState.SUCCEEDED, timezone.now()
     record.save(update_fields=["result", "state", "finished_at"])
-    definition.write(operation, record)
+    definition.apply_step_result(operation, record)
 
 
-def _had_leader(spec: ClusterSpec, member: MemberSpec, tools: Tools) -> bool:
+def _had_leader(spec: ClusterSpec, member: MemberSpec, tools: Backends) -> bool:
     """True as well if that cannot be ruled out."""
-    host = look_at(spec, member.host, tools)
+    host = inspect_host(spec, member.host, tools)
     volume = host.volumes.get(spec.volume(member))
     if volume is None or host.image is None:
         return True
     position = tools.drivers[member.host].wal_position(
-        Rescuing(
+        OfflineSnapshotSpec(
             volume=volume.name,
             labels=volume.labels,
             version=spec.version,

@@ -11,33 +11,33 @@ from clusters.engine import endings, shutdown, wiring
 from clusters.engine.journal import Journal
 from clusters.engine.lease import LeaseLostError
 from clusters.engine.lease.owner import current_owner, is_alive
-from clusters.engine.lease.presence import Presence
-from clusters.engine.lease.takeover import free_if_left
+from clusters.engine.lease.presence import LivenessLock
+from clusters.engine.lease.takeover import release_if_abandoned
 from clusters.engine.outdated import DefinitionGuard, OutdatedError
 from clusters.engine.planning import freeze_plan
 from clusters.engine.runner import StepRunner
 from clusters.models import Operation
-from clusters.models.operation import ACTIVE, State
+from clusters.models.operation import ACTIVE_STATES, OperationState
 
 log = logging.getLogger(__name__)
 
 # An operation that crashed its worker this often at one step is not retried.
-MOST_CRASHES = 3
+MAX_CRASHES = 3
 # Wait a moment after the database is back.
 DATABASE_PAUSE = 1.0
 
 
-def advance(operation_id: uuid.UUID) -> bool:
+def advance_operation(operation_id: uuid.UUID) -> bool:
     """Go on with one operation; False when somebody else has it or it must wait.
 
     It waits for another process when this one is asked to end.
     """
     operation = Operation.objects.filter(pk=operation_id).first()
-    if operation is None or shutdown.is_asked():
+    if operation is None or shutdown.is_stop_requested():
         return False
-    free_if_left(operation)  # its message came again, before the sweep
-    with Presence() as presence:
-        me, lease = current_owner(), wiring.lease()
+    release_if_abandoned(operation)  # its message came again, before the sweep
+    with LivenessLock() as presence:
+        me, lease = current_owner(), wiring.get_lease_duration()
         crashed = not is_alive(operation.owner)
         if not operation.claim(me, lease, presence.acquire, crashed=crashed):
             return False
@@ -49,16 +49,16 @@ def advance(operation_id: uuid.UUID) -> bool:
             log.warning(
                 "The lease of %s is lost; this worker stops working on it.", operation
             )
-            _let_the_next_begin(operation)
+            _unblock_successor(operation)
     return True
 
 
-def _let_the_next_begin(operation: Operation) -> None:
+def _unblock_successor(operation: Operation) -> None:
     """Start the operation that waited for this one's last call to finish."""
-    ended = Operation.objects.filter(pk=operation.pk).exclude(state__in=ACTIVE)
+    ended = Operation.objects.filter(pk=operation.pk).exclude(state__in=ACTIVE_STATES)
     if ended.exists():
         waiting = Operation.objects.filter(
-            cluster_name=operation.cluster_name, state=State.QUEUED
+            cluster_name=operation.cluster_name, state=OperationState.QUEUED
         )
         waiting.filter(next_run_at__gt=Now()).update(next_run_at=Now())
 
@@ -69,7 +69,7 @@ def _advance(journal: Journal) -> None:
     except LeaseLostError:
         raise
     except OutdatedError as error:
-        endings.outdated(journal, error.failure)
+        endings.end_outdated(journal, error.failure)
     except (OperationalError, InterfaceError) as error:
         # Not an error: the next attempt observes everything again, as after a crash.
         log.warning(
@@ -78,19 +78,19 @@ def _advance(journal: Journal) -> None:
         close_old_connections()
         journal.park(DATABASE_PAUSE)
     except Exception:
-        endings.errored(journal)
+        endings.end_with_internal_error(journal)
         raise
 
 
 def _work(journal: Journal) -> None:
-    if journal.operation.crashes >= MOST_CRASHES:
-        endings.poisoned(journal)
+    if journal.operation.crashes >= MAX_CRASHES:
+        endings.end_after_crashes(journal)
         return
     guard = DefinitionGuard(journal.operation)
     guard.check()
     if journal.operation.plan is None:
         freeze_plan(journal)
     elif journal.operation.plan_version != PLAN_VERSION:
-        endings.planned_by_another(journal)
+        endings.end_incompatible_plan(journal)
         return
     StepRunner(journal, guard).work()

@@ -11,31 +11,31 @@ from django.db import connection
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.plan.definition import settled
+from clusters.core.plan.definition import apply_step
 from clusters.core.plan.discovery import DNS_IMAGE, DNS_PIN
 from clusters.core.text import Text, say
 from clusters.engine import endings, failpoints, log_lines, shutdown, wiring
-from clusters.engine.definition import spec_of
-from clusters.engine.execute import execute
-from clusters.engine.job import Job, Tools
-from clusters.engine.journal import Asked, Journal, failure, failure_of
-from clusters.engine.limits import limit_of
+from clusters.engine.definition import get_planned_spec
+from clusters.engine.execute import execute_step
+from clusters.engine.job import Backends, Job
+from clusters.engine.journal import Journal, UserRequests, failure_fields, load_failure
+from clusters.engine.limits import get_step_timeout
 from clusters.engine.outdated import DefinitionGuard
-from clusters.engine.steps.health import late
-from clusters.engine.tickets import with_result
+from clusters.engine.steps.health import build_timeout_failure
+from clusters.engine.tickets import apply_issued_url
 from clusters.models import Operation, StepRecord
-from clusters.models.event import Line
-from clusters.models.step import OPEN, StepState, course_of
+from clusters.models.event import LogLine
+from clusters.models.step import OPEN_STEP_STATES, StepState, get_rolling_progress
 
-LONGEST_SLICE = 20.0
+MAX_SLICE_SECONDS = 20.0
 # A shorter wait is not worth releasing the operation for.
 SHORT_WAIT = 0.5
-_LOOK_UP = 0.25
-_SLOWEST_POLL = 0.1
-_SLOWER = 0.02
+_COLLECT_TIMEOUT = 0.25
+_MAX_POLL_SECONDS = 0.1
+_POLL_BACKOFF_FACTOR = 0.02
 
 # Before anything is touched.
-LOOKS_FIRST = {
+NON_MUTATING_STEPS = {
     StepKind.CHECK_HOST,
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
@@ -53,8 +53,8 @@ class StepRunner:
     def __init__(self, journal: Journal, definition: DefinitionGuard) -> None:
         self.definition = definition
         self.journal = journal
-        self.spec = spec_of(journal.operation)
-        self.backends: Tools = wiring.tools_for(self.spec)
+        self.spec = get_planned_spec(journal.operation)
+        self.backends: Backends = wiring.build_backends(self.spec)
         self.records: list[StepRecord] = []
         self.running: dict[Future[Outcome], StepRecord] = {}
         self.not_before: dict[int, float] = {}
@@ -63,16 +63,16 @@ class StepRunner:
         self.scratch: dict[int, dict[str, str]] = {}
         self.accepted = frozenset(journal.operation.request.get("accept") or ())
         self.stopping = threading.Event()
-        self.until = time.monotonic() + LONGEST_SLICE
+        self.until = time.monotonic() + MAX_SLICE_SECONDS
         self._logged_too_late = False
         self._load()
         # The previous worker may have died between a failure and the rollback.
         failed = (r for r in self.records if r.state == StepState.FAILED)
-        self.failure: Failed | None = next(map(failure_of, failed), None)
+        self.failure: Failed | None = next(map(load_failure, failed), None)
 
     def work(self) -> None:
         self._rejoin_networks()
-        with ThreadPoolExecutor(max_workers=wiring.threads()) as pool:
+        with ThreadPoolExecutor(max_workers=wiring.get_thread_count()) as pool:
             try:
                 while self._run_round(pool):
                     pass
@@ -85,7 +85,7 @@ class StepRunner:
             is_done = record.state == StepState.SUCCEEDED
             by_me = record.fence == self.journal.operation.fence
             if record.kind == StepKind.JOIN_NETWORK and is_done and not by_me:
-                execute(self._job(record))
+                execute_step(self._job(record))
 
     def _load(self) -> None:
         operation = self.journal.operation
@@ -99,16 +99,16 @@ class StepRunner:
         """Later steps work with what a service chose, and with members that joined."""
         if record.kind == StepKind.PREPARE_DISCOVERY:
             operation = self.journal.operation
-            self.spec = with_result(operation, self.spec, record.result)
+            self.spec = apply_issued_url(operation, self.spec, record.result)
         elif record.state == StepState.SUCCEEDED:
-            self.spec = settled(self.spec, record.to_step(), record.result)
+            self.spec = apply_step(self.spec, record.to_step(), record.result)
 
     def _run_round(self, pool: ThreadPoolExecutor) -> bool:
         """One round; False when this slice is over."""
         self._check_stop_conditions()
         if self.stopping.is_set() and not self.running:
             return self._transition()
-        if not self.stopping.is_set() and not shutdown.is_asked():
+        if not self.stopping.is_set() and not shutdown.is_stop_requested():
             self._start(pool)
         if self.running:
             self._collect()
@@ -129,23 +129,23 @@ class StepRunner:
         if self.failure is not None:
             self.stopping.set()
 
-    def _handle_user_requests(self, asked: Asked) -> None:
+    def _handle_user_requests(self, asked: UserRequests) -> None:
         """Stop at the next step, or where every member is there."""
         operation = self.journal.operation
         if asked.roll_back_member or (asked.cancel and operation.can_cancel):
             self.stopping.set()
             return
-        course = course_of(operation)
+        course = get_rolling_progress(operation)
         if course.is_between_turns:
             self.stopping.set()
         elif asked.cancel and course.next is None and not self._logged_too_late:
             self._logged_too_late = True
-            self.journal.write([log_lines.too_late()])
+            self.journal.write([log_lines.too_late_to_cancel()])
 
     def _transition(self) -> bool:
         """Nothing runs, and steps have failed, are to be stopped, or are all done."""
         is_complete = self.failure is None and not self._open_records()
-        goes_on = endings.settle(
+        goes_on = endings.apply_next_move(
             self.journal, self.failure, self.reports, is_complete=is_complete
         )
         self.failure = None
@@ -153,21 +153,21 @@ class StepRunner:
         operation = self.journal.operation
         operation.refresh_from_db(fields=["deadline", "ending", "plan"])
         if operation.ending and "way_back" in (operation.plan or {}):
-            self.spec = spec_of(operation)
+            self.spec = get_planned_spec(operation)
         self._load()
         return goes_on
 
     def _open_records(self) -> list[StepRecord]:
-        return [record for record in self.records if record.state in OPEN]
+        return [record for record in self.records if record.state in OPEN_STEP_STATES]
 
     def _start(self, pool: ThreadPoolExecutor) -> None:
         ready = self._ready()
         fresh = [record for record in ready if not self._started_in_slice(record)]
         if fresh:
-            failpoints.reach_all(fresh, "before_intent")
+            failpoints.trigger_failpoints(fresh, "before_intent")
             touching = any(self._touches(record) for record in fresh)
-            self.journal.begin(fresh, log_lines.begun(fresh), touching=touching)
-            failpoints.reach_all(fresh, "after_intent")
+            self.journal.begin(fresh, log_lines.steps_started(fresh), touching=touching)
+            failpoints.trigger_failpoints(fresh, "after_intent")
         for record in ready:
             self.running[pool.submit(self._attempt, record)] = record
 
@@ -175,7 +175,7 @@ class StepRunner:
         """An image that is only pulled changes nothing about a cluster that serves."""
         is_pull = record.kind == StepKind.PULL_IMAGE
         harmless = is_pull and not self.journal.operation.rules.rolls_back
-        return not harmless and record.kind not in LOOKS_FIRST
+        return not harmless and record.kind not in NON_MUTATING_STEPS
 
     def _ready(self) -> list[StepRecord]:
         done = {
@@ -198,7 +198,7 @@ class StepRunner:
 
     def _attempt(self, record: StepRecord) -> Outcome:
         try:
-            return execute(self._job(record))
+            return execute_step(self._job(record))
         finally:
             connection.close()
 
@@ -243,11 +243,13 @@ class StepRunner:
         record.progress = dict(numbers)  # written by the next look at what runs
 
     def _collect(self) -> None:
-        finished, _ = wait(self.running, timeout=_LOOK_UP, return_when=FIRST_COMPLETED)
+        finished, _ = wait(
+            self.running, timeout=_COLLECT_TIMEOUT, return_when=FIRST_COMPLETED
+        )
         if not finished:
             self._write_progress()
         told: list[StepRecord] = []
-        lines: list[Line] = []
+        lines: list[LogLine] = []
         try:
             for future in sorted(finished, key=lambda f: self.running[f].seq):
                 record = self.running.pop(future)
@@ -258,12 +260,12 @@ class StepRunner:
         finally:  # what others did is written down whatever became of one
             self._record(told, lines)
 
-    def _record(self, told: list[StepRecord], lines: list[Line]) -> None:
+    def _record(self, told: list[StepRecord], lines: list[LogLine]) -> None:
         """One transaction for all that ended while the last one was written."""
         if told:
             self.journal.record(told, lines)
         for record in told:
-            failpoints.reach(record.kind, "after_record")
+            failpoints.trigger_failpoint(record.kind, "after_record")
             self._apply_result(record)
 
     def _write_progress(self) -> None:
@@ -279,40 +281,42 @@ class StepRunner:
     def _enforce_timeout(self, record: StepRecord, outcome: Outcome) -> Outcome:
         if not isinstance(outcome, NotYet) or self.stopping.is_set():
             return outcome
-        limit = limit_of(record, self.backends.bootstrap_limit)
+        limit = get_step_timeout(record, self.backends.bootstrap_limit)
         if self._since_start(record) < limit:
             return outcome
-        return late(self._job(record), outcome, int(limit.total_seconds()))
+        return build_timeout_failure(
+            self._job(record), outcome, int(limit.total_seconds())
+        )
 
     def _since_start(self, record: StepRecord) -> timedelta:
         now = self.journal.now()
         return now - (record.started_at or now)
 
-    def _apply_outcome(self, record: StepRecord, outcome: Outcome) -> Line | None:
+    def _apply_outcome(self, record: StepRecord, outcome: Outcome) -> LogLine | None:
         """Change the record as the outcome says; the line to write with it."""
         if isinstance(outcome, NotYet):
             return self._schedule_retry(record, outcome)
         record.finished_at = self.journal.now()
         if isinstance(outcome, Failed):
             record.state, record.message = StepState.FAILED, outcome.why.as_json()
-            record.result = failure(outcome)
+            record.result = failure_fields(outcome)
             self.failure = self.failure or outcome
-            return log_lines.failed(record, outcome)
+            return log_lines.step_failed(record, outcome)
         record.state, record.message = StepState.SUCCEEDED, outcome.message.as_json()
         record.result = dict(outcome.result)
-        return log_lines.done(record, outcome)
+        return log_lines.step_done(record, outcome)
 
-    def _schedule_retry(self, record: StepRecord, outcome: NotYet) -> Line | None:
+    def _schedule_retry(self, record: StepRecord, outcome: NotYet) -> LogLine | None:
         """Poll a waiting step less often the longer it waits, and log only changes."""
         waited = self._since_start(record).total_seconds()
-        slower = min(waited * _SLOWER, _SLOWEST_POLL)
+        slower = min(waited * _POLL_BACKOFF_FACTOR, _MAX_POLL_SECONDS)
         pause = max(outcome.retry_in, slower)
         self.not_before[record.seq] = time.monotonic() + pause
         if Text.from_json(record.message) == outcome.why:
             return None
         record.message = outcome.why.as_json()
         record.progress = dict(outcome.progress)
-        return log_lines.waiting(record, outcome)
+        return log_lines.step_waiting(record, outcome)
 
     def _wait_or_park(self) -> bool:
         now = time.monotonic()
@@ -325,10 +329,10 @@ class StepRunner:
         return True
 
     def _should_yield(self, now: float) -> bool:
-        return shutdown.is_asked() or now >= self.until or self._others_wait()
+        return shutdown.is_stop_requested() or now >= self.until or self._others_wait()
 
     def _others_wait(self) -> bool:
-        if time.monotonic() < self.until - LONGEST_SLICE + SHORT_WAIT:
+        if time.monotonic() < self.until - MAX_SLICE_SECONDS + SHORT_WAIT:
             return False
         others = Operation.claimable().exclude(pk=self.journal.operation.pk)
         return others.exists()

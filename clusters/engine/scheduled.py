@@ -10,41 +10,53 @@ from django.utils import timezone
 
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Event, Operation, Snapshot, SnapshotSchedule
-from clusters.models.event import Line
-from clusters.models.operation import ACTIVE, COPYING, FAILURES, Kind, Via
+from clusters.models.event import LogLine
+from clusters.models.operation import (
+    ACTIVE_STATES,
+    FAILED_STATES,
+    READ_ONLY_KINDS,
+    OperationKind,
+    Via,
+)
 
 # What was done by itself is no history; but somebody may be reading it just now.
-_SHOWN = timedelta(minutes=10)
-_AFTER_A_FAILURE = timedelta(hours=1)
+_HISTORY_LIFETIME = timedelta(minutes=10)
+_RETRY_AFTER_FAILURE = timedelta(hours=1)
 # Somebody has seen it, and knows.
-_AFTER_A_DISMISSAL = timedelta(days=1)
-_AFTER_GIVING_WAY = timedelta(minutes=1)
-_PROVEN_EVERY = timedelta(days=1)
+_RETRY_AFTER_DISMISSAL = timedelta(days=1)
+_RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
+_VERIFY_INTERVAL = timedelta(days=1)
 
 
-def take_due() -> int:
+def start_due_snapshots() -> int:
     """Begin those that are due; how many."""
     now = timezone.now()
-    own = Operation.objects.filter(kind__in=COPYING, via=Via.PANEL)
-    own.exclude(state__in=(*ACTIVE, *FAILURES)).filter(
-        finished_at__lt=now - _SHOWN
+    own = Operation.objects.filter(kind__in=READ_ONLY_KINDS, via=Via.PANEL)
+    own.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
+        finished_at__lt=now - _HISTORY_LIFETIME
     ).delete()
     due = [row.cluster for row in _schedules() if _is_due(row, now)]
     why = say("A snapshot is due.")
-    return sum(_begin(cluster, Kind.SNAPSHOT, {}, why) for cluster in due)
+    return sum(
+        _start_operation(cluster, OperationKind.SNAPSHOT, {}, why) for cluster in due
+    )
 
 
-def prove_due() -> int:
+def start_due_verification() -> int:
     """Begin one trial at a time: each starts a member of its own for a moment."""
-    if Operation.objects.filter(kind=Kind.PROVE, state__in=ACTIVE).exists():
+    if Operation.objects.filter(
+        kind=OperationKind.PROVE, state__in=ACTIVE_STATES
+    ).exists():
         return 0
     now = timezone.now()
     for row in _schedules():
-        newest = _unproven(row.cluster, now)
-        if newest is None or not _may_try(row.cluster, Kind.PROVE, now):
+        newest = _find_snapshot_to_verify(row.cluster, now)
+        if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
             continue
         why = say("The last test restore was more than a day ago.")
-        if _begin(row.cluster, Kind.PROVE, {"snapshot": newest.key}, why):
+        if _start_operation(
+            row.cluster, OperationKind.PROVE, {"snapshot": newest.key}, why
+        ):
             return 1
     return 0
 
@@ -58,41 +70,45 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
     cluster = schedule.cluster
     kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
     last = kept.aggregate(at=Max("taken_at"))["at"] or cluster.created_at
-    if now - last < timedelta(hours=schedule.hours) or not _serves(cluster):
+    if now - last < timedelta(hours=schedule.hours) or not _is_serving(cluster):
         return False
-    return _may_try(cluster, Kind.SNAPSHOT, now)
+    return _may_try(cluster, OperationKind.SNAPSHOT, now)
 
 
-def _unproven(cluster: Cluster, now: datetime) -> Snapshot | None:
+def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
     """The newest snapshot, if none was proven for a day."""
     kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    if kept.filter(proven_at__gt=now - _PROVEN_EVERY).exists():
+    if kept.filter(proven_at__gt=now - _VERIFY_INTERVAL).exists():
         return None
     return kept.filter(is_here=True).order_by("-taken_at").first()
 
 
-def _may_try(cluster: Cluster, kind: Kind, now: datetime) -> bool:
+def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:
     """One that did not succeed is not repeated immediately."""
     tried = Operation.objects.filter(cluster=cluster, kind=kind).first()
-    return tried is None or (tried.is_over and now - tried.created_at >= _pause(tried))
+    return tried is None or (
+        tried.is_over and now - tried.created_at >= _get_retry_delay(tried)
+    )
 
 
-def _pause(tried: Operation) -> timedelta:
-    if tried.state not in FAILURES:
-        return _AFTER_GIVING_WAY
-    return _AFTER_A_DISMISSAL if tried.dismissed_at else _AFTER_A_FAILURE
+def _get_retry_delay(tried: Operation) -> timedelta:
+    if tried.state not in FAILED_STATES:
+        return _RETRY_AFTER_PREEMPTION
+    return _RETRY_AFTER_DISMISSAL if tried.dismissed_at else _RETRY_AFTER_FAILURE
 
 
-def _serves(cluster: Cluster) -> bool:
+def _is_serving(cluster: Cluster) -> bool:
     """One that is down is news already, and its last snapshots are what counts."""
     seen = getattr(cluster, "observation", None)
     return seen is not None and bool(seen.facts.get("serving"))
 
 
-def _begin(cluster: Cluster, kind: Kind, request: Mapping[str, Any], why: Text) -> bool:
+def _start_operation(
+    cluster: Cluster, kind: OperationKind, request: Mapping[str, Any], why: Text
+) -> bool:
     """Also while its repair is paused: a snapshot changes nothing about it."""
     earlier = Operation.objects.filter(
-        cluster=cluster, kind=kind, via=Via.PANEL, state__in=FAILURES
+        cluster=cluster, kind=kind, via=Via.PANEL, state__in=FAILED_STATES
     )
     try:
         with transaction.atomic():
@@ -104,7 +120,7 @@ def _begin(cluster: Cluster, kind: Kind, request: Mapping[str, Any], why: Text) 
                 actor_name="etcdpanel",
                 via=Via.PANEL,
             )
-            Event.first(operation, Line(code=f"{kind}_due", text=why))
+            Event.first(operation, LogLine(code=f"{kind}_due", text=why))
     except IntegrityError:  # somebody changes the cluster just now
         return False
     return True

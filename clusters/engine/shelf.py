@@ -10,20 +10,25 @@ from django.db import transaction
 
 from clusters.core.errors import BackendError
 from clusters.core.keeping import key_drops
-from clusters.core.snapshots import Manifest, Reason
+from clusters.core.snapshots import Manifest, SnapshotReason
 from clusters.core.text import Text, say
-from clusters.engine.keeping import let_go
+from clusters.engine.keeping import apply_retention
 from clusters.engine.stale_schedules import mark_stale_schedules
 from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
 from clusters.models.folder_identity import require_folder
-from clusters.models.operation import ACTIVE
-from clusters.models.room import Kept, kept_ones, keys_in_use, room_for
+from clusters.models.operation import ACTIVE_STATES
+from clusters.models.room import (
+    SnapshotsByCluster,
+    get_available_bytes,
+    get_keys_in_use,
+    load_snapshots_by_cluster,
+)
 from clusters.snapshots.folder import SnapshotFolder
 
 log = logging.getLogger(__name__)
 
 
-class Shelf:
+class SnapshotCatalog:
     """All of them, for the steps of operations and for the regular look."""
 
     def __init__(self, folder: SnapshotFolder, most_bytes: int) -> None:
@@ -40,10 +45,12 @@ class Shelf:
         return True
 
     def available_bytes(
-        self, cluster_name: str, reason: Reason = Reason.SCHEDULED
+        self, cluster_name: str, reason: SnapshotReason = SnapshotReason.SCHEDULED
     ) -> int:
         """What the next one of a cluster may have of all that snapshots may have."""
-        return room_for(self.cluster_uuid(cluster_name), self.max_bytes, reason)
+        return get_available_bytes(
+            self.cluster_uuid(cluster_name), self.max_bytes, reason
+        )
 
     def cluster_uuid(self, name: str) -> str:
         return str(Cluster.objects.values_list("pk", flat=True).get(name=name))
@@ -135,9 +142,9 @@ class Shelf:
         self._apply_pending_changes()  # frees a full disk before anything is written
         self._read_protections()
         mark_stale_schedules(self.folder.root)
-        clusters = kept_ones()
+        clusters = load_snapshots_by_cluster()
         self._record_key_drops(clusters)
-        let_go(clusters, self.max_bytes)
+        apply_retention(clusters, self.max_bytes)
         self._apply_pending_changes()
 
     def _read_protections(self) -> None:
@@ -151,7 +158,7 @@ class Shelf:
                 with _logging_failure(key):
                     self._update_manifest(key)
 
-    def _record_key_drops(self, clusters: Kept) -> None:
+    def _record_key_drops(self, clusters: SnapshotsByCluster) -> None:
         """The protection must outlast the later snapshot that revealed the drop."""
         for taken in clusters.values():
             drops = key_drops(taken)
@@ -216,7 +223,7 @@ class Shelf:
             self._update_manifest(row.key, pinned=row.pinned)
         if row.deleted_at is None and not is_evicted:
             unchanged.update(is_settled=True)
-        elif row.key not in keys_in_use():  # an operation may have just begun
+        elif row.key not in get_keys_in_use():  # an operation may have just begun
             self.folder.remove(row.key)
             unchanged.update(is_here=False, is_settled=True)
 
@@ -229,7 +236,7 @@ class Shelf:
         unfinished = self.folder.unfinished()
         if not unfinished:
             return
-        running = Operation.objects.filter(state__in=ACTIVE)
+        running = Operation.objects.filter(state__in=ACTIVE_STATES)
         busy = {str(pk) for pk in running.values_list("cluster", flat=True)} - {idle}
         coming = Snapshot.objects.filter(wanted_here=True).values_list("key", flat=True)
         for key in unfinished - set(coming):

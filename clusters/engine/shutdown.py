@@ -6,23 +6,23 @@ The operation is released at its next border, and another worker continues it.
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-_asks: list[Callable[[], bool]] = []
+_stop_checks: list[Callable[[], bool]] = []
 
 
-def ask(is_asked: Callable[[], bool]) -> None:
+def set_stop_check(is_asked: Callable[[], bool]) -> None:
     """Register the function that tells whether the process was asked to stop."""
-    _asks[:] = [is_asked]
+    _stop_checks[:] = [is_asked]
 
 
 @contextmanager
-def asked_by(is_asked: Callable[[], bool]) -> Iterator[None]:
+def extra_stop_check(is_asked: Callable[[], bool]) -> Iterator[None]:
     """The same for as long as the block lasts, beside who asks already."""
-    _asks.append(is_asked)
+    _stop_checks.append(is_asked)
     try:
         yield
     finally:
-        _asks.remove(is_asked)
+        _stop_checks.remove(is_asked)
 
 
-def is_asked() -> bool:
-    return any(is_asked() for is_asked in _asks)
+def is_stop_requested() -> bool:
+    return any(is_asked() for is_asked in _stop_checks)

@@ -2,23 +2,23 @@
 
 from typing import Any
 
-from clusters.core.concern import Code
-from clusters.core.concerns import answered_by
+from clusters.core.concern import IssueCode
+from clusters.core.concerns import describe_port_holders
 from clusters.core.observed import (
     NO_ANSWER,
-    InstanceSeen,
     MemberReport,
+    ObservedInstance,
+    PortHolder,
     RunState,
-    Squatter,
 )
 from clusters.core.spec import MemberSpec
 from clusters.core.text import Text, say
 
 
-def why_silent(
+def diagnose_unresponsive_member(
     member: MemberSpec,
     said: MemberReport,
-    seen: InstanceSeen | None,
+    seen: ObservedInstance | None,
     *,
     is_peer_silent: bool,
 ) -> dict[str, Any]:
@@ -27,15 +27,15 @@ def why_silent(
     The result is empty for any other member.
     """
     if said.port_holder:
-        return _facts(
-            Code.FOREIGN_PROCESS,
-            answered_by([member.client_port], [Squatter(said.port_holder)]),
+        return _build_facts(
+            IssueCode.FOREIGN_PROCESS,
+            describe_port_holders([member.client_port], [PortHolder(said.port_holder)]),
             say("Stop it, or move it to another port. The member needs this port."),
         )
     is_running = seen is not None and seen.state == RunState.RUNNING
     if said.error != NO_ANSWER or not is_running or not is_peer_silent:
         return {}
-    return _facts(
+    return _build_facts(
         "frozen",
         say(
             "It is running but does not answer on any of its ports. The process is "
@@ -45,5 +45,5 @@ def why_silent(
     )
 
 
-def _facts(cause: str, why: Text, advice: Text) -> dict[str, Any]:
+def _build_facts(cause: str, why: Text, advice: Text) -> dict[str, Any]:
     return {"why": why.as_json(), "advice": advice.as_json(), "cause": cause}

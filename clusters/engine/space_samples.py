@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 from django.utils import timezone
 
-from clusters.core.space import DAY, RESOLUTIONS, Space
+from clusters.core.space import DAY, RESOLUTIONS, SpaceUsage
 from clusters.models import SpaceSample
 
 
@@ -16,7 +16,7 @@ def is_due(last_check: datetime | None) -> bool:
     return not last_check or DAY.slot(last_check.timestamp()) != DAY.slot(now)
 
 
-def store(spaces: Mapping[uuid.UUID, Space]) -> None:
+def store(spaces: Mapping[uuid.UUID, SpaceUsage]) -> None:
     """Store a sample for each cluster ID, and delete these clusters' expired samples.
 
     If two workers store the same sample, the first one counts.
@@ -28,7 +28,7 @@ def store(spaces: Mapping[uuid.UUID, Space]) -> None:
         SpaceSample(
             cluster_id=cluster_id,
             every=resolution.every,
-            at=_moment(resolution.slot(now)),
+            at=_to_datetime(resolution.slot(now)),
             size=space.size,
             in_use=space.in_use,
         )
@@ -40,9 +40,9 @@ def store(spaces: Mapping[uuid.UUID, Space]) -> None:
         SpaceSample.objects.filter(
             cluster__in=spaces,
             every=resolution.every,
-            at__lt=_moment(now - resolution.kept),
+            at__lt=_to_datetime(now - resolution.kept),
         ).delete()
 
 
-def _moment(seconds: float) -> datetime:
+def _to_datetime(seconds: float) -> datetime:
     return datetime.fromtimestamp(seconds, UTC)

@@ -5,20 +5,22 @@ from dataclasses import replace
 from clusters.core.meeting import DnsKind
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec
-from clusters.core.subnets import addresses_in, free_subnet
+from clusters.core.subnets import allocate_addresses, free_subnet
 from clusters.drivers.base import networks_of
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 from clusters.models import Cluster, Operation
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 
-def settle_subnet(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ClusterSpec:
+def reallocate_subnet(
+    cluster: Cluster, spec: ClusterSpec, tools: Backends
+) -> ClusterSpec:
     """The definition on a subnet that is free on its host.
 
     One that a person named stays, and so do the addresses of a zone that a person
     keeps: the check says so when they are taken.
     """
-    if spec.ticket.dns != DnsKind.MANAGED or _was_named(cluster):
+    if spec.ticket.dns != DnsKind.MANAGED or _is_user_chosen(cluster):
         return spec
     driver = networks_of(tools.drivers[spec.hosts[0]])
     made = driver.find_network(spec.network_name)
@@ -30,19 +32,19 @@ def settle_subnet(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ClusterS
     subnet = free_subnet([*taken, *filter(None, others)], spec.name)
     if subnet is None or subnet == spec.ticket.subnet:
         return spec
-    return _moved(spec, subnet)
+    return _with_subnet(spec, subnet)
 
 
-def _was_named(cluster: Cluster) -> bool:
-    asked = Operation.objects.filter(cluster=cluster, state__in=ACTIVE).first()
+def _is_user_chosen(cluster: Cluster) -> bool:
+    asked = Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).first()
     if asked is None:
         return False
     discovery = ClusterRequest.from_json(asked.request).discovery
     return bool(discovery.subnet or discovery.addresses)
 
 
-def _moved(spec: ClusterSpec, subnet: str) -> ClusterSpec:
-    dns_address, addresses = addresses_in(subnet, len(spec.members))
+def _with_subnet(spec: ClusterSpec, subnet: str) -> ClusterSpec:
+    dns_address, addresses = allocate_addresses(subnet, len(spec.members))
     ticket = replace(
         spec.ticket,
         subnet=subnet,

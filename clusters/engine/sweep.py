@@ -16,18 +16,18 @@ from django.db import connection
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from clusters.core.act import MOST_REPAIRS
+from clusters.core.act import MAX_REPAIRS
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan.discovery import dns_repair_steps
-from clusters.core.plan.planner import joining_members, missing_members
+from clusters.core.plan.planner import joining_members, restartable_members
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.engine import automation, repairs, watch, wiring
-from clusters.engine.gone import apart
+from clusters.engine.gone import isolate_errors
 from clusters.engine.health import claims
 from clusters.engine.health.threads import database_slot
 from clusters.engine.held_data import has_formed
-from clusters.engine.lease.takeover import free_all_left
+from clusters.engine.lease.takeover import release_abandoned_operations
 from clusters.models import (
     Check,
     Cluster,
@@ -40,20 +40,20 @@ from clusters.models import (
 )
 from clusters.models.check import CheckState
 from clusters.models.discovery_token import TokenState
-from clusters.models.event import Line
-from clusters.models.operation import Kind
+from clusters.models.event import LogLine
+from clusters.models.operation import OperationKind
 
 log = logging.getLogger(__name__)
 
-Ring = Callable[[uuid.UUID], object]
+Enqueue = Callable[[uuid.UUID], object]
 
-RING_AGAIN = timedelta(seconds=2)
+REENQUEUE_AFTER = timedelta(seconds=2)
 # Three times the interval at which hosts are checked.
 OVERDUE = timedelta(seconds=30)
 # A repair that did not help is not repeated immediately.
-REPAIR_PAUSE = timedelta(seconds=30)
+REPAIR_COOLDOWN = timedelta(seconds=30)
 # Less than the time between two looks at a cluster.
-ENGINE_PATIENCE = timedelta(seconds=4)
+ENGINE_GRACE_PERIOD = timedelta(seconds=4)
 REPAIR_WINDOW = timedelta(minutes=10)
 # For checks outside the health monitor, which normally claims a cluster in this time.
 GRACE_SECONDS = 1.5
@@ -68,12 +68,12 @@ class Checked(NamedTuple):
     has_started_repair: bool
 
 
-def take_over(ring: Ring) -> int:
+def enqueue_due_operations(ring: Enqueue) -> int:
     """Free what dead owners held and ring for all that waits; how many were rung."""
-    if not free_all_left():
+    if not release_abandoned_operations():
         return 0
     rung = 0
-    quiet = Q(rung_at=None) | Q(rung_at__lt=Now() - RING_AGAIN)
+    quiet = Q(rung_at=None) | Q(rung_at__lt=Now() - REENQUEUE_AFTER)
     waiting = Operation.claimable().filter(quiet).order_by("next_run_at")
     for pk in waiting.values_list("pk", flat=True)[:100]:
         mine = Operation.objects.filter(quiet, pk=pk)
@@ -83,17 +83,17 @@ def take_over(ring: Ring) -> int:
     return rung
 
 
-def waiting_checks() -> tuple[uuid.UUID, ...]:
+def get_pending_checks() -> tuple[uuid.UUID, ...]:
     """Checks whose bell was lost or whose worker died."""
-    late = Q(state=CheckState.QUEUED, created_at__lt=Now() - RING_AGAIN)
+    late = Q(state=CheckState.QUEUED, created_at__lt=Now() - REENQUEUE_AFTER)
     abandoned = Q(state=CheckState.RUNNING, lease_until__lt=Now())
     rows = Check.objects.filter(late | abandoned, expires_at__gt=Now())
     return tuple(rows.values_list("pk", flat=True)[:20])
 
 
-def waiting_tokens() -> tuple[uuid.UUID, ...]:
+def get_pending_tokens() -> tuple[uuid.UUID, ...]:
     """Tokens whose bell was lost; whoever asked may have gone, and asks again."""
-    late = Q(state=TokenState.ASKED, created_at__lt=Now() - RING_AGAIN)
+    late = Q(state=TokenState.ASKED, created_at__lt=Now() - REENQUEUE_AFTER)
     return tuple(DiscoveryToken.objects.filter(late).values_list("pk", flat=True)[:20])
 
 
@@ -115,15 +115,15 @@ def are_tasks_stalled() -> bool:
     return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
 
 
-def look_at_hosts() -> None:
+def check_hosts() -> None:
     for host in Host.objects.all():
-        with apart(host):
+        with isolate_errors(host):
             watch.observe_host(host)
-    wiring.releases().remove_unused()
+    wiring.get_release_store().remove_unused()
     StateTransition.delete_expired()
 
 
-def look_at_clusters() -> int:
+def check_clusters() -> int:
     """Check every cluster now, and return the number of repairs that were started."""
     return _check_all(list(claims.monitored_clusters().values_list("pk", flat=True)))
 
@@ -148,7 +148,7 @@ def check_cluster(cluster_id: uuid.UUID, *, may_repair: bool) -> Checked | None:
     Returns None if the cluster is deleted, its checks are paused, or the check failed.
     """
     for cluster in claims.monitored_clusters().filter(pk=cluster_id):
-        with apart(cluster):
+        with isolate_errors(cluster):
             seen = watch.observe_cluster(cluster)
             return Checked(seen, may_repair and _repair_if_needed(cluster, seen))
     return None
@@ -177,24 +177,30 @@ def _repair_if_needed(cluster: Cluster, seen: ObservedCluster) -> bool:
     if cluster.hands_off or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()
-    if names := _to_bring_back(cluster, spec, seen):
+    if names := _find_members_to_restart(cluster, spec, seen):
         why = say("A member of {name} stopped. Its data is intact.", name=spec.name)
-        return _repair(cluster, why, repairs.ends_of(cluster, spec, seen, names))
+        return _start_repair(
+            cluster, why, repairs.collect_exits(cluster, spec, seen, names)
+        )
     if joining := joining_members(spec, seen):
         names_told = ", ".join(member.name for member in joining)
         why = say(
             "{names} joined as a learner and has not been promoted yet.",
             names=names_told,
         )
-        return _repair(cluster, why)
+        return _start_repair(cluster, why)
     if any(dns_repair_steps(spec, seen)):
         why = say("The name server of {name} stopped.", name=spec.name)
-        return _repair(cluster, why)
-    own = (automation.replace_lost, automation.remove_old_data, automation.free_space)
+        return _start_repair(cluster, why)
+    own = (
+        automation.replace_lost_member,
+        automation.remove_old_data,
+        automation.free_space_if_due,
+    )
     return any(begun(cluster, spec) for begun in own)
 
 
-def _to_bring_back(
+def _find_members_to_restart(
     cluster: Cluster, spec: ClusterSpec, seen: ObservedCluster
 ) -> set[str]:
     """The names of members to restart; those in containers only when seen stopped
@@ -203,36 +209,38 @@ def _to_bring_back(
     An engine that shuts down stops its containers while it still answers, and would
     keep down what is started in between.
     """
-    missing = {member.name for member in missing_members(spec, seen)}
+    missing = {member.name for member in restartable_members(spec, seen)}
     if not spec.capabilities.restarts_members:
         return missing
     lasts = Observation.objects.filter(
-        member__cluster=cluster, since__lte=Now() - ENGINE_PATIENCE
+        member__cluster=cluster, since__lte=Now() - ENGINE_GRACE_PERIOD
     )
     return missing.intersection(lasts.values_list("member__name", flat=True))
 
 
-def _repair(cluster: Cluster, why: Text, ends: tuple[repairs.End, ...] = ()) -> bool:
+def _start_repair(
+    cluster: Cluster, why: Text, ends: tuple[repairs.MemberExit, ...] = ()
+) -> bool:
     """Start a repair, unless the cluster never formed or repairs do not help."""
-    if not _may_help(cluster):
+    if not _may_repair(cluster):
         return False
-    needed = Line(code="repair_needed", text=why)
-    return automation.begin(
+    needed = LogLine(code="repair_needed", text=why)
+    return automation.start_automatic_operation(
         cluster,
-        Kind.REPAIR,
+        OperationKind.REPAIR,
         {},
         needed,
         *(end.as_line() for end in ends),
-        explanation=repairs.told(ends).as_json() if ends else {},
-        evidence=repairs.evidence_of(ends),
+        explanation=repairs.format_exits(ends).as_json() if ends else {},
+        evidence=repairs.collect_exit_evidence(ends),
     )
 
 
-def _may_help(cluster: Cluster) -> bool:
+def _may_repair(cluster: Cluster) -> bool:
     if not has_formed(cluster):
         return False
-    earlier = Operation.objects.filter(cluster=cluster, kind=Kind.REPAIR)
-    if earlier.filter(created_at__gt=Now() - REPAIR_PAUSE).exists():
+    earlier = Operation.objects.filter(cluster=cluster, kind=OperationKind.REPAIR)
+    if earlier.filter(created_at__gt=Now() - REPAIR_COOLDOWN).exists():
         return False
     recent = earlier.filter(created_at__gt=Now() - REPAIR_WINDOW)
-    return recent.count() < MOST_REPAIRS
+    return recent.count() < MAX_REPAIRS

@@ -9,9 +9,9 @@ from typing import Any
 from django.db.models import Q
 from django.utils import timezone
 
-from clusters.core.meeting import TokenSeen
+from clusters.core.meeting import ObservedToken
 from clusters.core.plan import StepKind
-from clusters.core.plan.discovery import place_of
+from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.spec import BY_REGISTRY, BootstrapMode, ClusterSpec
 from clusters.core.ticketing import with_token
 from clusters.models import (
@@ -23,7 +23,7 @@ from clusters.models import (
     Store,
 )
 from clusters.models.discovery_token import TokenState
-from clusters.models.operation import State
+from clusters.models.operation import OperationState
 
 # A token of the public service is deleted there after so long (DISC_MINAGE).
 PUBLIC_LIFETIME = timedelta(hours=12)
@@ -42,23 +42,23 @@ def with_fresh_token(spec: ClusterSpec) -> ClusterSpec:
     return replace(spec, ticket=ticket)
 
 
-def keep_definition(
+def save_discovery_config(
     operation: Operation, before: ClusterSpec, spec: ClusterSpec
 ) -> None:
     """Write down what a create settled: token, subnet and addresses."""
     if not operation.rules.rolls_back:
         return
     if spec.ticket != before.ticket:
-        _keep(operation, spec)
+        _save_config(operation, spec)
     rows = Member.objects.filter(cluster__operations=operation)
     for member in spec.members:
         if member.address != before.member(member.name).address:
             rows.filter(name=member.name).update(address=member.address)
-    if spec.bootstrap in BY_REGISTRY and address_of(spec):
-        take(operation, spec)
+    if spec.bootstrap in BY_REGISTRY and get_token_address(spec):
+        claim_token(operation, spec)
 
 
-def with_result(
+def apply_issued_url(
     operation: Operation, spec: ClusterSpec, result: Mapping[str, Any]
 ) -> ClusterSpec:
     """The definition with the URL that a service gave, also where it is kept."""
@@ -66,17 +66,17 @@ def with_result(
     if not url or spec.ticket.url == url:
         return spec
     spec = replace(spec, ticket=replace(spec.ticket, url=url))
-    _keep(operation, spec)
-    take(operation, spec)
+    _save_config(operation, spec)
+    claim_token(operation, spec)
     return spec
 
 
-def address_of(spec: ClusterSpec) -> str:
+def get_token_address(spec: ClusterSpec) -> str:
     """What makes a token known: the whole URL, or the token of v3."""
     return spec.ticket.url or spec.ticket.token
 
 
-def take(operation: Operation, spec: ClusterSpec) -> None:
+def claim_token(operation: Operation, spec: ClusterSpec) -> None:
     """Mark the token as this operation's, unless it is used up."""
     is_public = spec.bootstrap == BootstrapMode.DISCOVERY_PUBLIC
     mine = {
@@ -86,12 +86,12 @@ def take(operation: Operation, spec: ClusterSpec) -> None:
         "is_own": spec.ticket.is_own,
     }
     row, is_new = DiscoveryToken.objects.get_or_create(
-        address=address_of(spec),
+        address=get_token_address(spec),
         defaults={
             **mine,
             "mode": spec.bootstrap,
             "store": Store.objects.filter(name=spec.ticket.store).first(),
-            "place": place_of(spec),
+            "place": get_discovery_target(spec),
             "size": spec.size,
             "created_by": operation.actor,
             "expires_at": timezone.now() + PUBLIC_LIFETIME if is_public else None,
@@ -102,21 +102,23 @@ def take(operation: Operation, spec: ClusterSpec) -> None:
         fresh.update(**mine)
 
 
-def used_by(spec: ClusterSpec) -> DiscoveryToken | None:
+def find_previous_use(spec: ClusterSpec) -> DiscoveryToken | None:
     """Who had the token of a definition before, if it is not free any more."""
-    rows = DiscoveryToken.objects.filter(address=address_of(spec) or None)
+    rows = DiscoveryToken.objects.filter(address=get_token_address(spec) or None)
     mine = Q(state=TokenState.IN_USE, cluster_name=spec.name)
     return rows.exclude(Q(state=TokenState.FRESH) | mine).first()
 
 
-def note_registrations(spec: ClusterSpec, seen: TokenSeen) -> None:
+def record_cluster_registrations(spec: ClusterSpec, seen: ObservedToken) -> None:
     """Keep who has registered, for the pages of tokens."""
-    token = DiscoveryToken.objects.filter(address=address_of(spec) or None).first()
+    token = DiscoveryToken.objects.filter(
+        address=get_token_address(spec) or None
+    ).first()
     if token is not None:
-        note(token, seen)
+        record_token_registrations(token, seen)
 
 
-def note(token: DiscoveryToken, seen: TokenSeen) -> None:
+def record_token_registrations(token: DiscoveryToken, seen: ObservedToken) -> None:
     """The same; a token that was given to a script is used from now on."""
     kept = [
         {
@@ -132,7 +134,7 @@ def note(token: DiscoveryToken, seen: TokenSeen) -> None:
         rows.filter(state=TokenState.FRESH).update(state=TokenState.USED)
 
 
-def close(operation: Operation, ended: str) -> None:
+def release_token(operation: Operation, ended: str) -> None:
     """End the use of a token after an attempt: it is marked as used or revoked and
     never offered again.
 
@@ -145,10 +147,10 @@ def close(operation: Operation, ended: str) -> None:
     if not prepared.exists():
         as_before = {"state": TokenState.FRESH, "cluster_name": "", "operation": None}
         mine.filter(is_own=True).update(**as_before)
-    used = ended == State.SUCCEEDED
+    used = ended == OperationState.SUCCEEDED
     mine.update(state=TokenState.USED if used else TokenState.BURNT)
 
 
-def _keep(operation: Operation, spec: ClusterSpec) -> None:
+def _save_config(operation: Operation, spec: ClusterSpec) -> None:
     rows = Cluster.objects.filter(operations=operation)
     rows.update(ticket=spec.ticket.as_json())

@@ -8,54 +8,54 @@ from typing import Any, NamedTuple
 
 from django.utils import timezone
 
-from clusters.core.alarms import advising_quota, corrupt_members
-from clusters.core.belonging import Heard
-from clusters.core.brief import brief
-from clusters.core.concerns import concerns
-from clusters.core.drift import ListDrift, drift, list_drift
+from clusters.core.alarms import corrupt_members, with_quota_advice
+from clusters.core.belonging import CheckedReports
+from clusters.core.brief import build_health_brief
+from clusters.core.concerns import find_health_issues
+from clusters.core.drift import MembershipDrift, describe_drift, find_membership_drift
 from clusters.core.errors import BackendError
 from clusters.core.health import ClusterState, MemberStatus, member_status
 from clusters.core.identity import as_hex
-from clusters.core.login_concerns import login_concerns
-from clusters.core.lost import GOING, volume_of
+from clusters.core.login_concerns import find_auth_issues
+from clusters.core.lost import DATA_REMOVED, find_data_volume
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     NO_ANSWER,
     HostFacts,
-    InstanceSeen,
     MemberReport,
     ObservedCluster,
+    ObservedInstance,
     RunState,
 )
-from clusters.core.outdated import CONCERN
-from clusters.core.reached import Reached
-from clusters.core.space import space_of
+from clusters.core.outdated import OUTDATED_ISSUE
+from clusters.core.reached import RevisionWatermark
+from clusters.core.space import get_space_usage
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
-from clusters.core.verdict import MemberNow, shared_host_note, verdict
+from clusters.core.verdict import MemberHealth, shared_host_note, summarize_health
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine import left_behind, orphans, outdated, wiring
-from clusters.engine.belonging import hear, known_id
+from clusters.engine.belonging import get_expected_cluster_id, verify_reports
 from clusters.engine.health import results
 from clusters.engine.health.listings import Listing, list_host
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
-from clusters.engine.held_data import has_formed, with_data
-from clusters.engine.job import Tools
-from clusters.engine.member_diagnosis import of_data, why_down
-from clusters.engine.observe import observe
-from clusters.engine.odd_ones import odd_ones
+from clusters.engine.held_data import has_formed, inspect_volume_data
+from clusters.engine.job import Backends
+from clusters.engine.member_diagnosis import diagnose_down_member, diagnose_member_data
+from clusters.engine.observe import inspect_hosts as observe
+from clusters.engine.odd_ones import find_divergent_members
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
-from clusters.engine.quota import proposed_quota
-from clusters.engine.silence import why_silent
+from clusters.engine.quota import propose_quota
+from clusters.engine.silence import diagnose_unresponsive_member
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
 from clusters.models.cluster_login import LoginLostError
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 log = logging.getLogger(__name__)
 
-_NOBODY: Mapping[str, MemberReport] = {}
+_NO_REPORTS: Mapping[str, MemberReport] = {}
 # Members answer their peers at once, even while they bootstrap or have no leader.
 PEER_SECONDS = 0.5
 
@@ -99,23 +99,25 @@ def observe_host(
         facts = replace(driver.facts(), repository=wiring.repository_of(host))
         listing = lister(driver, installation) if facts.usable else None
     if facts.usable:
-        left = orphans.remove_safe(orphans.find_orphans(host, listing), host, driver)
+        left = orphans.remove_safe_orphans(
+            orphans.find_orphans(host, listing), host, driver
+        )
         facts = replace(facts, orphans=left)
-        _remember_engine(host, facts)
-        left_behind.keep_out(host, driver)
+        _store_engine_id(host, facts)
+        left_behind.remove_stale_members(host, driver)
     status = "usable" if facts.usable else "unusable"
     Observation.keep(status, facts.as_json(), host=host)
     return facts
 
 
-def _remember_engine(host: Host, facts: HostFacts) -> None:
+def _store_engine_id(host: Host, facts: HostFacts) -> None:
     """From now on no other engine is spoken to, unless a person accepts it."""
     if facts.engine_id and facts.engine_id != host.engine_id:
         Host.objects.filter(pk=host.pk).update(engine_id=facts.engine_id)
 
 
 def observe_cluster(
-    cluster: Cluster, heard: Mapping[str, MemberReport] = _NOBODY
+    cluster: Cluster, heard: Mapping[str, MemberReport] = _NO_REPORTS
 ) -> ObservedCluster:
     """Check a cluster's health and store the result; return the state of its hosts.
 
@@ -124,7 +126,7 @@ def observe_cluster(
     start = CheckStart.read(cluster)
     members = _members(cluster)
     spec = cluster.to_spec(members)
-    tools = wiring.tools_for(spec)
+    tools = wiring.build_backends(spec)
     with network_call():
         seen = inspect_hosts(cluster, spec, tools)
         probes = probe_etcd(spec, tools, heard)
@@ -140,15 +142,17 @@ def _members(cluster: Cluster) -> list[Member]:
     return list(cluster.members.select_related("host").order_by("ordinal"))
 
 
-def inspect_hosts(cluster: Cluster, spec: ClusterSpec, tools: Tools) -> ObservedCluster:
+def inspect_hosts(
+    cluster: Cluster, spec: ClusterSpec, tools: Backends
+) -> ObservedCluster:
     """Return the cluster's instances and volumes, and rejoin its network if needed."""
-    seen = with_data(cluster, spec, tools, observe(spec, tools))
-    _rejoin(spec, tools, seen)
+    seen = inspect_volume_data(cluster, spec, tools, observe(spec, tools))
+    _rejoin_networks(spec, tools, seen)
     return seen
 
 
 def probe_etcd(
-    spec: ClusterSpec, tools: Tools, heard: Mapping[str, MemberReport] = _NOBODY
+    spec: ClusterSpec, tools: Backends, heard: Mapping[str, MemberReport] = _NO_REPORTS
 ) -> EtcdProbes:
     """Probe the members and proxies, without using the database."""
     etcd = tools.etcd(spec)
@@ -177,7 +181,7 @@ def evaluate(check: Check, seen: ObservedCluster, probes: EtcdProbes) -> CheckRe
     Hosts are only called for a member that is down or a definition that looks outdated.
     """
     cluster, spec = check.cluster, check.spec
-    ours = hear(cluster, spec, seen, probes.reports)
+    ours = verify_reports(cluster, spec, seen, probes.reports)
     members, observations = [], []
     for row in check.members:
         member = spec.member(row.name)
@@ -193,16 +197,18 @@ def evaluate(check: Check, seen: ObservedCluster, probes: EtcdProbes) -> CheckRe
         facts = _member_facts(spec, member, seen, ours.reports)
         instance = _instance(spec, member, seen)
         is_peer_silent = row.name in probes.silent_peers
-        silence = why_silent(member, report, instance, is_peer_silent=is_peer_silent)
-        facts |= silence or why_down(row, status, instance, driver)
-        facts |= of_data(spec, member, seen, hands_off=cluster.hands_off)
+        silence = diagnose_unresponsive_member(
+            member, report, instance, is_peer_silent=is_peer_silent
+        )
+        facts |= silence or diagnose_down_member(row, status, instance, driver)
+        facts |= diagnose_member_data(spec, member, seen, hands_off=cluster.hands_off)
         if member.is_stopped and not report.reachable:
-            facts |= _by_whom(row)
+            facts |= _stopped_by_user_facts(row)
         observations.append(Observation(member=row, status=status.value, facts=facts))
         if member.counts:
-            now = _now(row.name, status, report, facts)
+            now = _build_member_state(row.name, status, report, facts)
             members.append(replace(now, is_stopped=member.is_stopped))
-    return _judge(check, seen, ours, members, tuple(observations))
+    return _store_cluster_health(check, seen, ours, members, tuple(observations))
 
 
 def instance_signature(seen: ObservedCluster) -> int:
@@ -215,7 +221,7 @@ def instance_signature(seen: ObservedCluster) -> int:
     return zlib.crc32(repr(details).encode())
 
 
-def _by_whom(row: Member) -> dict[str, Any]:
+def _stopped_by_user_facts(row: Member) -> dict[str, Any]:
     """What is said of a member that a person has stopped, instead of how it ended."""
     when = row.stopped_at.strftime("%Y-%m-%d %H:%M") if row.stopped_at else ""
     why = say(
@@ -240,12 +246,12 @@ def _proxy(
     silent = MemberReport(endpoint=spec.endpoint(member), reachable=False)
     status = MemberStatus.PROXY if is_proxy else _status(spec, member, seen, silent)
     facts = _member_facts(spec, member, seen, {member.name: silent})
-    facts |= why_down(row, status, _instance(spec, member, seen), driver)
+    facts |= diagnose_down_member(row, status, _instance(spec, member, seen), driver)
     facts["role"] = Role.PROXY.value
     return Observation(member=row, status=status.value, facts=facts)
 
 
-def _rejoin(spec: ClusterSpec, tools: Tools, seen: ObservedCluster) -> None:
+def _rejoin_networks(spec: ClusterSpec, tools: Backends, seen: ObservedCluster) -> None:
     """Reconnect the panel's own container to the networks of its clusters.
 
     A recreated container is on none of them and could not reach members by name.
@@ -276,7 +282,7 @@ def _status(
         return MemberStatus.UNREACHABLE
     status = member_status(
         _instance(spec, member, seen),
-        has_data=volume_of(spec, member, seen) is not None,
+        has_data=find_data_volume(spec, member, seen) is not None,
         report=report,
     )
     is_taken = report.port_holder and status == MemberStatus.UNSTARTED
@@ -285,7 +291,7 @@ def _status(
 
 def _instance(
     spec: ClusterSpec, member: MemberSpec, seen: ObservedCluster
-) -> InstanceSeen | None:
+) -> ObservedInstance | None:
     return seen.hosts[member.host].instances.get(spec.instance(member))
 
 
@@ -324,16 +330,16 @@ def _member_facts(
     }
 
 
-def _exit_code(instance: InstanceSeen | None) -> int | None:
+def _exit_code(instance: ObservedInstance | None) -> int | None:
     """Engines tell a code of what runs, too: that of nothing yet."""
     has_ended = instance is not None and instance.state == RunState.EXITED
     return instance.exit_code if instance is not None and has_ended else None
 
 
-def _now(
+def _build_member_state(
     name: str, status: MemberStatus, report: MemberReport, facts: Mapping[str, Any]
-) -> MemberNow:
-    return MemberNow(
+) -> MemberHealth:
+    return MemberHealth(
         name=name,
         status=status,
         serves=report.serves,
@@ -341,43 +347,50 @@ def _now(
         advice=Text.from_json(facts.get("advice")),
         cause=facts.get("cause", ""),
         is_port_taken=bool(report.port_holder),
-        is_emptied=status == MemberStatus.STARTED and facts.get("cause") == GOING,
+        is_emptied=status == MemberStatus.STARTED
+        and facts.get("cause") == DATA_REMOVED,
     )
 
 
-def _judge(
+def _store_cluster_health(
     check: Check,
     seen: ObservedCluster,
-    ours: Heard,
-    members: Sequence[MemberNow],
+    ours: CheckedReports,
+    members: Sequence[MemberHealth],
     observations: tuple[Observation, ...],
 ) -> CheckResult:
     """Derive the cluster's status from those of its members."""
     cluster, spec = check.cluster, check.spec
-    before = Reached.from_facts(check.start.previous)
-    known = known_id(cluster, spec)
+    before = RevisionWatermark.from_facts(check.start.previous)
+    known = get_expected_cluster_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
     reached = before.advance(_revision(ours), timezone.now().isoformat())
-    odd = () if check.is_quick else odd_ones(cluster)
+    odd = () if check.is_quick else find_divergent_members(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost
-    login = login_concerns(ours.reports, has_login=has_login, is_lost=is_lost)
-    found = (*concerns(spec, ours, known, emptied, reached, odd), *login)
+    login = find_auth_issues(ours.reports, has_login=has_login, is_lost=is_lost)
+    found = (*find_health_issues(spec, ours, known, emptied, reached, odd), *login)
     stale = (
-        None if check.is_quick else outdated.observe(cluster, spec, seen, ours.reports)
+        None
+        if check.is_quick
+        else outdated.detect_outdated(cluster, spec, seen, ours.reports)
     )
-    found = (CONCERN, *found) if stale else found
-    space = space_of(spec, ours.reports)
-    quota = proposed_quota(cluster, space, _revision(ours))
-    found = tuple(advising_quota(concern, spec.name, quota) for concern in found)
+    found = (OUTDATED_ISSUE, *found) if stale else found
+    space = get_space_usage(spec, ours.reports)
+    quota = propose_quota(cluster, space, _revision(ours))
+    found = tuple(with_quota_advice(concern, spec.name, quota) for concern in found)
     is_whole = all(member.serves for member in members)
-    restarts = is_whole or _restarts(cluster)
-    judged = verdict(members, found, restarts=restarts)
+    restarts = is_whole or _restarts_automatically(cluster)
+    judged = summarize_health(members, found, restarts=restarts)
     if judged.state == ClusterState.HEALTHY:
         judged = replace(judged, why=shared_host_note(spec))
-    found_drift = drift(spec, seen, ours, known, _next_version(cluster, spec, ours))
+    found_drift = describe_drift(
+        spec, seen, ours, known, _next_version(cluster, spec, ours)
+    )
     facts = judged.as_json() | {
-        "brief": brief(judged, members, found, restarts=restarts).as_json(),
+        "brief": build_health_brief(
+            judged, members, found, restarts=restarts
+        ).as_json(),
         "serving": sum(member.serves for member in members),
         "db_size": max(
             (r.db_size for r in ours.reports.values() if r.serves), default=None
@@ -392,11 +405,16 @@ def _judge(
             (r.wants_login for r in ours.reports.values() if r.serves), default=None
         ),
         "instances": instance_signature(seen),
-        "by_hand": _by_hand(list_drift(spec, ours, known)),
+        "by_hand": _serialize_external_changes(
+            find_membership_drift(spec, ours, known)
+        ),
         "outdated": stale.as_json() if stale else None,
     }
     if stale and stale.unrecorded:  # nobody changed it by hand
-        facts |= {"drift": [], "by_hand": _by_hand(ListDrift())}
+        facts |= {
+            "drift": [],
+            "by_hand": _serialize_external_changes(MembershipDrift()),
+        }
     return CheckResult(
         cluster=cluster,
         start=check.start,
@@ -417,19 +435,19 @@ def _is_login_lost(cluster: Cluster) -> bool:
     return False
 
 
-def _next_version(cluster: Cluster, spec: ClusterSpec, ours: Heard) -> str:
+def _next_version(cluster: Cluster, spec: ClusterSpec, ours: CheckedReports) -> str:
     """Return the version that an upgrade is installing, or has installed since this
     check began. It is only read if a member runs another one than `spec` has."""
     if all(report.version in {"", spec.version} for report in ours.reports.values()):
         return ""
-    running = Operation.objects.filter(cluster=cluster, state__in=ACTIVE).first()
+    running = Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).first()
     if running and "version_then" in running.request:
         return str(running.request["version_then"])
     rows = Cluster.objects.filter(pk=cluster.pk)
     return rows.values_list("version", flat=True).first() or ""
 
 
-def _by_hand(found: ListDrift) -> dict[str, Any]:
+def _serialize_external_changes(found: MembershipDrift) -> dict[str, Any]:
     """Whom somebody has added or removed, as an operation needs it that aligns them."""
     strangers = [
         {"id": as_hex(m.id), "name": m.name, "url": next(iter(m.peer_urls), "")}
@@ -438,12 +456,12 @@ def _by_hand(found: ListDrift) -> dict[str, Any]:
     return {"strangers": strangers, "missing": list(found.missing)}
 
 
-def _revision(ours: Heard) -> int:
+def _revision(ours: CheckedReports) -> int:
     """The highest, for one may be behind. That of another cluster says nothing."""
     told = [said.revision for said in ours.reports.values() if said.serves]
     return 0 if ours.found_id else max(told, default=0)
 
 
-def _restarts(cluster: Cluster) -> bool:
+def _restarts_automatically(cluster: Cluster) -> bool:
     """As the sweep does it: not with hands off, nor what never was whole."""
     return not cluster.hands_off and has_formed(cluster)

@@ -11,10 +11,15 @@ from django.conf import settings
 
 from clusters.core.dns.coredns import OLD_DNS_IMAGE
 from clusters.core.etcd.access import Credentials, MemberAccess
-from clusters.core.login import Login
-from clusters.core.meeting import OPEN_ACCESS, StoreAccess, StoreProtocol, Ticket
+from clusters.core.login import EtcdLogin
+from clusters.core.meeting import (
+    ANONYMOUS_ACCESS,
+    DiscoveryConfig,
+    StoreAccess,
+    StoreProtocol,
+)
 from clusters.core.observed import HostFacts
-from clusters.core.request import StoreOffer
+from clusters.core.request import StoreCandidate
 from clusters.core.snapshots import FOLDER
 from clusters.core.spec import (
     BY_REGISTRY,
@@ -40,21 +45,21 @@ from clusters.drivers.base import Driver, NetworkDriver, networks_of
 from clusters.drivers.docker import DockerDriver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
-from clusters.drivers.process.releases import Releases
-from clusters.engine.job import Tools
-from clusters.engine.meeting import Meeting
+from clusters.drivers.process.releases import ReleaseCache
+from clusters.engine.job import Backends
+from clusters.engine.meeting import DiscoveryContext
 from clusters.engine.member_access import member_access
-from clusters.engine.shelf import Shelf
-from clusters.engine.store_urls import panel_address, stranger_address
+from clusters.engine.shelf import SnapshotCatalog
+from clusters.engine.store_urls import resolve_store_url, resolve_unregistered_store_url
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Host, Installation, Store
-from clusters.models.cluster_login import LoginLostError, unseal_login
+from clusters.models.cluster_login import LoginLostError, decrypt_login
 from clusters.snapshots.folder import SnapshotFolder
 
 
-class _Place(NamedTuple):
+class _DriverKey(NamedTuple):
     """What a driver is made for."""
 
     name: str
@@ -63,19 +68,19 @@ class _Place(NamedTuple):
     engine_id: str
 
 
-def lease() -> timedelta:
+def get_lease_duration() -> timedelta:
     """How long a claim lasts without a heartbeat."""
     return timedelta(seconds=settings.PANEL_LEASE_SECONDS)
 
 
-def threads() -> int:
+def get_thread_count() -> int:
     """How many steps of one operation run side by side."""
     return int(settings.PANEL_WORKER_THREADS)
 
 
 def driver_for(host: Host) -> Driver:
     """The driver of a host; each process has its own, for channels do not fork."""
-    where = _Place(host.name, host.address, repository_of(host), host.engine_id)
+    where = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
     return _driver(os.getpid(), host.kind, where)
 
 
@@ -83,26 +88,26 @@ def repository_of(host: Host) -> str:
     return host.image_repository or str(settings.PANEL_ETCD_IMAGE)
 
 
-def releases() -> Releases:
+def get_release_store() -> ReleaseCache:
     """Those that the panel fetched for its process hosts."""
-    return Releases(Path(settings.PANEL_HOME), settings.PANEL_ETCD_RELEASES)
+    return ReleaseCache(Path(settings.PANEL_HOME), settings.PANEL_ETCD_RELEASES)
 
 
-def shelf() -> Shelf:
+def get_snapshot_catalog() -> SnapshotCatalog:
     """All snapshots that the panel has on its own disk."""
     folder = SnapshotFolder(Path(settings.PANEL_HOME) / FOLDER)
-    return Shelf(folder, settings.PANEL_SNAPSHOTS_GB * 1024**3)
+    return SnapshotCatalog(folder, settings.PANEL_SNAPSHOTS_GB * 1024**3)
 
 
-def tools_for(spec: ClusterSpec) -> Tools:
+def build_backends(spec: ClusterSpec) -> Backends:
     """Everything outside that one cluster needs; old data may be elsewhere."""
     names = {*spec.hosts, *(old.host for old in spec.old_data)}
     hosts = Host.objects.select_related("observation").filter(name__in=names)
     found = {host.name: host for host in hosts}
     drivers = {name: driver_for(host) for name, host in found.items()}
-    login = _login_to(spec.name)
-    meeting = _meeting(spec, drivers)
-    return Tools(
+    login = _get_credentials(spec.name)
+    meeting = _build_discovery_context(spec, drivers)
+    return Backends(
         drivers=drivers,
         etcd=lambda spec: connection_for(spec, found, Credentials(login=login)),
         login=login,
@@ -112,7 +117,7 @@ def tools_for(spec: ClusterSpec) -> Tools:
         facts=_facts(found.values()),
         repositories={name: repository_of(host) for name, host in found.items()},
         bootstrap_limit=timedelta(seconds=settings.PANEL_BOOTSTRAP_SECONDS),
-        catalog=shelf(),
+        catalog=get_snapshot_catalog(),
     )
 
 
@@ -136,12 +141,12 @@ def connection_for(
     return EtcdConnection(access, channels)
 
 
-def _login_to(cluster_name: str) -> Login | None:
+def _get_credentials(cluster_name: str) -> EtcdLogin | None:
     """None as well when the key to it is lost: that is told where it is needed, and all
     else goes on."""
     kept = Cluster.objects.filter(name=cluster_name).exclude(sealed_login="")
     try:
-        return unseal_login(kept.values_list("sealed_login", flat=True).first() or "")
+        return decrypt_login(kept.values_list("sealed_login", flat=True).first() or "")
     except LoginLostError:
         return None
 
@@ -152,29 +157,33 @@ def registry_of(store: Store) -> WritableRegistry:
     return _store(offer, store.access, pretended=offer.host_kind == HostKind.MEMORY)
 
 
-def _meeting(spec: ClusterSpec, drivers: Mapping[str, Driver]) -> Meeting:
+def _build_discovery_context(
+    spec: ClusterSpec, drivers: Mapping[str, Driver]
+) -> DiscoveryContext:
     rows = Store.objects.select_related("cluster")
     store = rows.filter(name=spec.ticket.store).first() if spec.ticket.store else None
     offer = store.to_offer() if store else None
     # A lost key must not keep a cluster from being watched or deleted; whoever dials
     # the store is told.
-    access = store.access if store and not store.lost_key else OPEN_ACCESS
+    access = store.access if store and not store.lost_key else ANONYMOUS_ACCESS
     pretended = spec.host_kind == HostKind.MEMORY
     first = drivers.get(spec.hosts[0])
     driver = networks_of(first) if first and spec.capabilities.networks else None
 
-    def open_store(ticket: Ticket) -> WritableRegistry:
+    def open_store(ticket: DiscoveryConfig) -> WritableRegistry:
         if store is not None and offer is not None:
             return _store(offer, store.access, pretended=pretended)
         if pretended:
             return MemoryRegistry(settings.PANEL_MEMORY_SOCKET)
-        return _v2(os.getpid(), stranger_address(ticket, spec.network, driver))
+        return _v2(
+            os.getpid(), resolve_unregistered_store_url(ticket, spec.network, driver)
+        )
 
-    return Meeting(
+    return DiscoveryContext(
         store=open_store,
-        service=_pretended if pretended else _service,
-        issuer=_pretended if pretended else _service,
-        name_servers=_pretended_servers if pretended else _servers,
+        service=_fake_service if pretended else _service,
+        issuer=_fake_service if pretended else _service,
+        name_servers=_fake_name_servers if pretended else _name_servers,
         candidate=offer,
         access=access,
         dns_image=str(settings.PANEL_DNS_IMAGE),
@@ -194,7 +203,7 @@ def _discovery(
     return SrvDiscovery() if is_srv else StaticDiscovery()
 
 
-def _driver_of(offer: StoreOffer) -> NetworkDriver | None:
+def _driver_of(offer: StoreCandidate) -> NetworkDriver | None:
     """The driver of a managed store in a container, whose name the panel may dial."""
     if offer.host_kind is None or not offer.host_kind.capabilities.networks:
         return None
@@ -203,11 +212,11 @@ def _driver_of(offer: StoreOffer) -> NetworkDriver | None:
 
 
 def _store(
-    offer: StoreOffer, access: StoreAccess, *, pretended: bool
+    offer: StoreCandidate, access: StoreAccess, *, pretended: bool
 ) -> WritableRegistry:
     if pretended:
         return MemoryRegistry(settings.PANEL_MEMORY_SOCKET)
-    address = panel_address(offer, _driver_of(offer))
+    address = resolve_store_url(offer, _driver_of(offer))
     if offer.protocol == StoreProtocol.V3:
         return _v3(os.getpid(), tuple(address.split(",")), access)
     return _v2(os.getpid(), address)
@@ -236,15 +245,15 @@ def _service(address: str) -> PublicService:
     return _opened_service(os.getpid(), address)
 
 
-def _pretended(address: str) -> MemoryRegistry:
+def _fake_service(address: str) -> MemoryRegistry:
     return MemoryRegistry(settings.PANEL_MEMORY_SOCKET, address)
 
 
-def _servers(addresses: tuple[str, ...]) -> NameServers:
+def _name_servers(addresses: tuple[str, ...]) -> NameServers:
     return Resolver(addresses)
 
 
-def _pretended_servers(addresses: tuple[str, ...]) -> NameServers:
+def _fake_name_servers(addresses: tuple[str, ...]) -> NameServers:
     return MemoryResolver(settings.PANEL_MEMORY_SOCKET, addresses)
 
 
@@ -257,13 +266,15 @@ def _facts(hosts: Iterable[Host]) -> dict[str, HostFacts]:
 
 
 @functools.lru_cache(maxsize=256)
-def _driver(pid: int, kind: str, where: _Place) -> Driver:  # noqa: ARG001 (pid: after a fork, a driver of its own)
+def _driver(pid: int, kind: str, where: _DriverKey) -> Driver:  # noqa: ARG001 (pid: after a fork, a driver of its own)
     match HostKind(kind):
         case HostKind.MEMORY:
             return MemoryDriver(where.address or settings.PANEL_MEMORY_SOCKET)
         case HostKind.PROCESS:
             root = Path(settings.PANEL_HOME) / "hosts" / where.name
-            return ProcessDriver(root, tuple(settings.PANEL_ETCD_DIRS), releases())
+            return ProcessDriver(
+                root, tuple(settings.PANEL_ETCD_DIRS), get_release_store()
+            )
         case HostKind.DOCKER:
             return DockerDriver(
                 where.address, repository=where.repository, identity=where.engine_id

@@ -7,24 +7,24 @@ a fifth of the processor time of the copy.
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
-SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot"
+SNAPSHOT_METHOD = "/etcdserverpb.Maintenance/Snapshot"
 # Its field number in SnapshotResponse, and how fields lie on the wire.
-_BLOB = 3
-_NUMBER, _BYTES = 0, 2
+_BLOB_FIELD = 3
+_VARINT, _BYTES = 0, 2
 
 
-def blob_of(message: bytes) -> bytes:
+def extract_blob(message: bytes) -> bytes:
     """Empty if there is none: the message may only tell how much is left."""
     at = 0
     while at < len(message):
-        tag, at = _number(message, at)
+        tag, at = _read_varint(message, at)
         kind = tag & 7
-        if kind not in {_NUMBER, _BYTES}:
+        if kind not in {_VARINT, _BYTES}:
             break
-        value, at = _number(message, at)
-        if kind == _NUMBER:
+        value, at = _read_varint(message, at)
+        if kind == _VARINT:
             continue
-        if tag >> 3 == _BLOB and at + value <= len(message):
+        if tag >> 3 == _BLOB_FIELD and at + value <= len(message):
             return message[at : at + value]
         at += value
     if at == len(message):
@@ -32,7 +32,7 @@ def blob_of(message: bytes) -> bytes:
     raise BackendError(say("This is not an etcd snapshot."), code="snapshot_refused")
 
 
-def _number(message: bytes, at: int) -> tuple[int, int]:
+def _read_varint(message: bytes, at: int) -> tuple[int, int]:
     """In groups of 7 bits, the smallest first; and where the next thing begins."""
     found = shift = 0
     while at < len(message):

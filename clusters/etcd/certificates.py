@@ -9,7 +9,7 @@ import ssl
 from pathlib import Path
 
 # Where systems keep their roots when OpenSSL itself does not say so.
-_BUNDLES = (
+_CA_BUNDLES = (
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/ssl/ca-bundle.pem",
@@ -20,16 +20,16 @@ _BUNDLES = (
 def system_roots() -> str:
     """The machine's own authorities; empty: those that gRPC brings along."""
     named = ssl.get_default_verify_paths().cafile
-    for path in map(Path, filter(None, (named, *_BUNDLES))):
+    for path in map(Path, filter(None, (named, *_CA_BUNDLES))):
         if path.is_file():
             return path.read_text(errors="replace")
     return ""
 
 
-def whoever_answers(host: str, port: int, seconds: float) -> tuple[str, str]:
+def fetch_server_identity(host: str, port: int, seconds: float) -> tuple[str, str]:
     """The certificate that the server shows now, and one name that stands in it."""
-    text = _shown(host, port, seconds, _unchecked())
-    pinned = _unchecked()
+    text = _fetch_certificate(host, port, seconds, _unverified_context())
+    pinned = _unverified_context()
     pinned.load_verify_locations(cadata=text)
     pinned.verify_mode = ssl.CERT_REQUIRED
     pinned.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
@@ -45,12 +45,14 @@ def whoever_answers(host: str, port: int, seconds: float) -> tuple[str, str]:
 def speaks_tls(host: str, port: int, seconds: float) -> bool:
     """Whether a TLS connection comes about, with whomever; never raises."""
     try:
-        return bool(_shown(host, port, seconds, _unchecked()))
+        return bool(_fetch_certificate(host, port, seconds, _unverified_context()))
     except (OSError, ValueError):
         return False
 
 
-def _shown(host: str, port: int, seconds: float, context: ssl.SSLContext) -> str:
+def _fetch_certificate(
+    host: str, port: int, seconds: float, context: ssl.SSLContext
+) -> str:
     with (
         socket.create_connection((host, port), timeout=seconds) as wire,
         context.wrap_socket(wire, server_hostname=host) as secured,
@@ -58,7 +60,7 @@ def _shown(host: str, port: int, seconds: float, context: ssl.SSLContext) -> str
         return ssl.DER_cert_to_PEM_cert(secured.getpeercert(binary_form=True) or b"")
 
 
-def _unchecked() -> ssl.SSLContext:
+def _unverified_context() -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE

@@ -9,7 +9,7 @@ import time
 from typing import Any, NamedTuple
 
 from clusters.core.etcd.access import Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.observed import MemberReport
 from clusters.etcd.client import probe_client
 
@@ -40,7 +40,7 @@ class ChannelPool:
         return len(self._open)
 
     def probe(
-        self, address: str, timeout: float, login: Login | None, trust: Trust | None
+        self, address: str, timeout: float, login: EtcdLogin | None, trust: Trust | None
     ) -> MemberReport:
         """Probe the member at HOST:PORT; never raise.
 
@@ -48,7 +48,7 @@ class ChannelPool:
         is reported unreachable once, with the error `CONNECTION_LOST`.
         """
         from clusters.etcd.compat import ProbeClient, grpc, is_connected, open_channel
-        from clusters.etcd.entrance import Entrance
+        from clusters.etcd.entrance import AuthInterceptor
 
         with self._lock:
             entry = self._open.pop((address, trust), None)
@@ -60,7 +60,7 @@ class ChannelPool:
         elif login is None:
             report = probe_client(client, address, timeout, trust)
         else:  # the interceptor records whether this probe needed the credentials
-            entrance = Entrance(client.channel, address, login)
+            entrance = AuthInterceptor(client.channel, address, login)
             channel = grpc.intercept_channel(client.channel, entrance)
             report = probe_client(
                 ProbeClient(channel, entrance), address, timeout, trust

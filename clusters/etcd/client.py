@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.etcd.access import Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.observed import (
     NO_ANSWER,
     NO_LEADER,
@@ -21,16 +21,20 @@ from clusters.core.observed import (
     MemberReport,
 )
 from clusters.etcd.deadline import seconds_left
-from clusters.etcd.logins import is_refused, is_wanted
-from clusters.etcd.no_answer import instead, reason, takes_connections
-from clusters.etcd.open_doors import ask_openly
+from clusters.etcd.logins import is_auth_failed, is_auth_required
+from clusters.etcd.no_answer import (
+    accepts_connections,
+    detect_foreign_listener,
+    summarize_error,
+)
+from clusters.etcd.open_doors import probe_unauthenticated
 
 # What etcdctl's own health check reads; whether the key exists does not matter.
 _READ_KEY = b"health"
 # A part of what is left goes to the read, so that a list is still had without quorum.
 _READ_SHARE = 0.7
 # For what a member tells everybody, after a login took all the time in vain.
-_OPEN_SECONDS = 0.3
+_UNAUTHENTICATED_SECONDS = 0.3
 # Without an ID when etcd cannot say whose it is; 3.7 writes two blanks between.
 _ALARM = re.compile(r"(?:memberID:(\d+)\s+)?\balarm:(\w+)")
 # Of Status, which the stubs do not name.
@@ -40,7 +44,7 @@ _QUOTA_FIELD = 12
 def probe(
     endpoint: str,
     timeout: float,
-    login: Login | None = None,
+    login: EtcdLogin | None = None,
     trust: Trust | None = None,
 ) -> MemberReport:
     """What the member at HOST:PORT says of itself, within about `timeout` seconds.
@@ -48,9 +52,9 @@ def probe(
     Never raises. A member that still bootstraps holds its port but answers nothing:
     the call waits for it, and is answered in the moment it begins to serve.
     """
-    address = _address(endpoint)
+    address = _parse_endpoint(endpoint)
     if address is None:
-        return _silent(endpoint, "this is not HOST:PORT")
+        return _unreachable_report(endpoint, "this is not HOST:PORT")
     from clusters.etcd.entrance import open_member
 
     client = open_member(*address, timeout, login, trust)
@@ -68,34 +72,38 @@ def probe_client(
 
     ends = time.monotonic() + timeout
     try:
-        return _ask(client, endpoint, ends, trust)
+        return _query_member(client, endpoint, ends, trust)
     except grpc.RpcError as error:
-        if _is_shut_out(client, words := str(error.details())):
-            return _from_outside(endpoint, words, ends, trust)
+        if _is_unauthenticated(client, words := str(error.details())):
+            return _fall_back_to_http(endpoint, words, ends, trust)
         host, _, port = endpoint.rpartition(":")
-        address, why = (host, int(port)), reason(error)
-        if why == NO_ANSWER and not takes_connections(*address):
+        address, why = (host, int(port)), summarize_error(error)
+        if why == NO_ANSWER and not accepts_connections(*address):
             why = "unavailable"
         # A failed TLS handshake does not show that another program has the port.
-        other = "" if trust else instead(error, address, seconds_left(ends))
-        return _silent(endpoint, why, other)
+        other = (
+            "" if trust else detect_foreign_listener(error, address, seconds_left(ends))
+        )
+        return _unreachable_report(endpoint, why, other)
 
 
-def _ask(client: Any, endpoint: str, ends: float, trust: Trust | None) -> MemberReport:
+def _query_member(
+    client: Any, endpoint: str, ends: float, trust: Trust | None
+) -> MemberReport:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.StatusRequest()
     seconds = seconds_left(ends)
     status = client.maintenancestub.Status(request, timeout=seconds)
-    if _has_logged_in(client):  # hashing the password must not use up the read's time
+    if _auth_required(client):  # hashing the password must not use up the read's time
         ends = time.monotonic() + seconds
-    refusal, revision = _read(client, status, ends)
-    is_shut_out, words = _is_shut_out(client, refusal), refusal
+    refusal, revision = _linearizable_read(client, status, ends)
+    is_shut_out, words = _is_unauthenticated(client, refusal), refusal
     if is_shut_out:
-        openly = _from_outside(endpoint, words, ends, trust)
+        openly = _fall_back_to_http(endpoint, words, ends, trust)
         refusal, revision = openly.error, openly.revision
-    listed = _members(client, linearizable=not refusal, ends=ends)
-    alarms, corrupt = alarms_in(status.errors)
+    listed = _list_members(client, linearizable=not refusal, ends=ends)
+    alarms, corrupt = parse_alarms(status.errors)
     return MemberReport(
         endpoint=endpoint,
         reachable=True,
@@ -111,41 +119,45 @@ def _ask(client: Any, endpoint: str, ends: float, trust: Trust | None) -> Member
         raft_term=status.raftTerm,
         raft_index=status.raftIndex,
         revision=revision,
-        quota=_quota(status),
+        quota=_parse_quota(status),
         alarms=alarms,
         corrupt=corrupt,
         members=listed,
-        wants_login=is_shut_out or _has_logged_in(client),
-        is_authenticated=not is_shut_out and _has_logged_in(client),
-        is_login_refused=is_refused(words),
+        wants_login=is_shut_out or _auth_required(client),
+        is_authenticated=not is_shut_out and _auth_required(client),
+        is_login_refused=is_auth_failed(words),
     )
 
 
-def _is_shut_out(client: Any, words: str) -> bool:
+def _is_unauthenticated(client: Any, words: str) -> bool:
     """Whether the login is missing, is refused, or got no answer, as without a
     quorum."""
-    return is_wanted(words) or (_has_logged_in(client) and not client.entrance.is_open)
+    return is_auth_required(words) or (
+        _auth_required(client) and not client.entrance.is_open
+    )
 
 
-def _has_logged_in(client: Any) -> bool:
+def _auth_required(client: Any) -> bool:
     return client.entrance is not None and client.entrance.is_wanted
 
 
-def _from_outside(
+def _fall_back_to_http(
     endpoint: str, words: str, ends: float, trust: Trust | None
 ) -> MemberReport:
-    openly = ask_openly(endpoint, max(seconds_left(ends), _OPEN_SECONDS), trust)
-    return replace(openly, is_login_refused=is_refused(words))
+    openly = probe_unauthenticated(
+        endpoint, max(seconds_left(ends), _UNAUTHENTICATED_SECONDS), trust
+    )
+    return replace(openly, is_login_refused=is_auth_failed(words))
 
 
-def alarms_in(errors: Iterable[str]) -> tuple[tuple[str, ...], tuple[int, ...]]:
+def parse_alarms(errors: Iterable[str]) -> tuple[tuple[str, ...], tuple[int, ...]]:
     """The names of alarms, and the IDs of members that are corrupt."""
     found = dict.fromkeys(one for error in errors for one in _ALARM.findall(error))
     names = tuple(dict.fromkeys(name for _, name in found))
     return names, tuple(int(i or 0) for i, name in found if name == "CORRUPT")
 
 
-def _quota(status: Any) -> int:
+def _parse_quota(status: Any) -> int:
     """0 before 3.6; below 0 there is none."""
     from google.protobuf.unknown_fields import UnknownFieldSet
 
@@ -154,7 +166,7 @@ def _quota(status: Any) -> int:
     return quota - 2**64 if quota >= 2**63 else quota
 
 
-def _read(client: Any, status: Any, ends: float) -> tuple[str, int]:
+def _linearizable_read(client: Any, status: Any, ends: float) -> tuple[str, int]:
     """Why no linearizable read was answered, empty when one was; and the revision.
 
     That of Status may be an old one: who has just started still reads its log.
@@ -165,7 +177,7 @@ def _read(client: Any, status: Any, ends: float) -> tuple[str, int]:
     if not status.leader:
         if client.entrance:  # 3.4 tells its status to everybody, and nothing else
             with suppress(grpc.RpcError):
-                knock(client, seconds_left(ends))
+                serializable_read(client, seconds_left(ends))
         return NO_LEADER, known
     request = etcdrpc.RangeRequest(key=_READ_KEY, count_only=True)
     try:
@@ -173,11 +185,11 @@ def _read(client: Any, status: Any, ends: float) -> tuple[str, int]:
     except grpc.RpcError as error:
         # Who may not read was told so by a quorum: etcdctl counts it as healthy too.
         denied = error.code() is grpc.StatusCode.PERMISSION_DENIED
-        return "" if denied else reason(error), known
+        return "" if denied else summarize_error(error), known
     return "", answer.header.revision
 
 
-def knock(client: Any, seconds: float) -> None:
+def serializable_read(client: Any, seconds: float) -> None:
     """A short read that needs no quorum, by which a client learns whether a login is
     wanted."""
     from clusters.etcd.compat import etcdrpc
@@ -186,7 +198,7 @@ def knock(client: Any, seconds: float) -> None:
     client.kvstub.Range(request, timeout=seconds)
 
 
-def _members(
+def _list_members(
     client: Any, *, linearizable: bool, ends: float
 ) -> tuple[ListedMember, ...]:
     """The member list; without a quorum, as far as this member knows it."""
@@ -197,10 +209,10 @@ def _members(
         answer = client.clusterstub.MemberList(request, timeout=seconds_left(ends))
     except grpc.RpcError:
         return ()
-    return listed(answer)
+    return parse_member_list(answer)
 
 
-def listed(answer: Any) -> tuple[ListedMember, ...]:
+def parse_member_list(answer: Any) -> tuple[ListedMember, ...]:
     """What a MemberList answers."""
     return tuple(
         ListedMember(
@@ -214,12 +226,12 @@ def listed(answer: Any) -> tuple[ListedMember, ...]:
     )
 
 
-def _address(endpoint: str) -> tuple[str, int] | None:
+def _parse_endpoint(endpoint: str) -> tuple[str, int] | None:
     host, _, port = endpoint.rpartition(":")
     return (host, int(port)) if host and port.isascii() and port.isdigit() else None
 
 
-def _silent(endpoint: str, why: str, instead: str = "") -> MemberReport:
+def _unreachable_report(endpoint: str, why: str, instead: str = "") -> MemberReport:
     return MemberReport(
         endpoint=endpoint, reachable=False, error=why, port_holder=instead
     )

@@ -34,7 +34,7 @@ if etcd3.etcdrpc is not etcdrpc:
 
 # Each client dials for itself: shared connections would share their back-off too, and a
 # member that has just started would count as away for a second.
-_CHANNEL = (
+_CHANNEL_OPTIONS = (
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.enable_http_proxy", 0),
     ("grpc.max_receive_message_length", 64 * 1024**2),
@@ -60,7 +60,7 @@ def open_client(
 
     Without `trust` it speaks plain HTTP/2.
     """
-    options: list[tuple[str, Any]] = list(_CHANNEL)
+    options: list[tuple[str, Any]] = list(_CHANNEL_OPTIONS)
     if trust is None:
         return _Client(host=host, port=port, timeout=timeout, grpc_options=options)
     if trust.name:
@@ -79,11 +79,11 @@ def open_client(
 def open_channel(address: str, trust: Trust | None) -> Any:
     """Return a channel to HOST:PORT with the options of `open_client`."""
     if trust is None:
-        return grpc.insecure_channel(address, _CHANNEL)
+        return grpc.insecure_channel(address, _CHANNEL_OPTIONS)
     texts = (trust.roots, trust.key, trust.cert)
     credentials = grpc.ssl_channel_credentials(*(t.encode() or None for t in texts))
     name = [("grpc.ssl_target_name_override", trust.name)] if trust.name else []
-    return grpc.secure_channel(address, credentials, [*_CHANNEL, *name])
+    return grpc.secure_channel(address, credentials, [*_CHANNEL_OPTIONS, *name])
 
 
 def is_connected(channel: Any) -> bool:

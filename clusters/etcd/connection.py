@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from clusters.core.etcd.access import Endpoint, MemberAccess, Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.observed import MemberReport
 from clusters.etcd import peers
 from clusters.etcd.certificates import system_roots
@@ -14,7 +14,7 @@ from clusters.etcd.channels import ChannelPool
 from clusters.etcd.client import probe
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
 from clusters.etcd.membership import EtcdMembership, Membership
-from clusters.etcd.open_doors import ask_peer_port
+from clusters.etcd.open_doors import query_peer_port
 from clusters.etcd.snapshots import EtcdSnapshots, Snapshots
 
 _LOGIN_SECONDS = 5.0
@@ -52,7 +52,7 @@ class Connection(ABC):
         """Return whether the member's peer port responds in time; never raise."""
 
     @abstractmethod
-    def try_login(self, member: str, login: Login) -> None:
+    def try_login(self, member: str, login: EtcdLogin) -> None:
         """Raise BackendError unless etcd accepts the user and it has the root role."""
 
     @abstractmethod
@@ -98,7 +98,7 @@ class EtcdConnection(Connection):
             access.peer.address, seconds, _trust(access, access.peer)
         )
 
-    def try_login(self, member: str, login: Login) -> None:
+    def try_login(self, member: str, login: EtcdLogin) -> None:
         from clusters.etcd.entrance import try_login
 
         address, _, trust = _client_arguments(self.access(member))
@@ -114,7 +114,9 @@ class EtcdConnection(Connection):
         return EtcdSnapshots(*_client_arguments(self.access(member)))
 
 
-def _client_arguments(access: MemberAccess) -> tuple[str, Login | None, Trust | None]:
+def _client_arguments(
+    access: MemberAccess,
+) -> tuple[str, EtcdLogin | None, Trust | None]:
     client = access.client
     return client.address, access.credentials.login, _trust(access, client)
 
@@ -132,7 +134,7 @@ def _with_member_list(report: MemberReport, access: MemberAccess) -> MemberRepor
     if access.peer is None:
         return report
     trust = _trust(access, access.peer)
-    cluster_id, members = ask_peer_port(access.peer.address, _PEER_SECONDS, trust)
+    cluster_id, members = query_peer_port(access.peer.address, _PEER_SECONDS, trust)
     if report.member_id not in {listed.id for listed in members}:
         return report  # the peer port belongs to another cluster
     return replace(report, cluster_id=cluster_id, members=members)

@@ -13,25 +13,25 @@ from typing import Any
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.text import quote, say
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.etcd.deadline import seconds_left
 from clusters.etcd.logins import (
-    OFF,
-    OVER,
-    is_refused,
-    is_wanted,
-    login_refused,
-    login_too_weak,
+    AUTH_DISABLED_MESSAGE,
+    STALE_TOKEN_MESSAGES,
+    credentials_rejected_error,
+    is_auth_failed,
+    is_auth_required,
+    missing_root_role_error,
 )
 
-_MOST_TOKENS = 1000
+_MAX_TOKENS = 1000
 # A busy member needs a second for a login; without a quorum it never answers one.
 _LOGIN_SECONDS = (1.5, 5.0)
 # A read that takes longer may be one that waits in vain: it is asked anew.
-_ANSWER_SECONDS = 5.0
-_ROLE = "root"
+_CACHED_TOKEN_READ_SECONDS = 5.0
+_REQUIRED_ROLE = "root"
 _READS = ("Range", "HashKV", "Status", "MemberList")
 _STUBS = {
     "kvstub": "KVStub",
@@ -40,14 +40,14 @@ _STUBS = {
     "maintenancestub": "MaintenanceStub",
 }
 # What logins were answered with, in this process.
-_tokens: dict[tuple[str, Login], str] = {}
+_tokens: dict[tuple[str, EtcdLogin], str] = {}
 
 
 def open_member(
     host: str,
     port: int,
     timeout: float,
-    login: Login | None,
+    login: EtcdLogin | None,
     trust: Trust | None = None,
 ) -> Any:
     """A client of one member (compat.open_client) that logs in where that is wanted.
@@ -58,7 +58,7 @@ def open_member(
     client = open_client(host, port, timeout, trust)
     client.entrance, client.entered = None, client.channel
     if login is not None:
-        entrance = Entrance(client.channel, f"{host}:{port}", login)
+        entrance = AuthInterceptor(client.channel, f"{host}:{port}", login)
         channel = grpc.intercept_channel(client.channel, entrance)
         for name, stub in _STUBS.items():
             setattr(client, name, getattr(etcdrpc, stub)(channel))
@@ -66,16 +66,16 @@ def open_member(
     return client
 
 
-class Entrance(
+class AuthInterceptor(
     grpc.UnaryUnaryClientInterceptor,  # type: ignore[misc]  # the package has no types
     grpc.UnaryStreamClientInterceptor,  # type: ignore[misc]
 ):
     """The login of one client.
 
-    `is_wanted`: a call was refused without it. `is_open`: the last one was let in.
+    `is_auth_required`: a call was refused without it. `is_open`: the last one was let in.
     """
 
-    def __init__(self, channel: Any, endpoint: str, login: Login) -> None:
+    def __init__(self, channel: Any, endpoint: str, login: EtcdLogin) -> None:
         self.is_wanted = False
         self.is_open = False
         self._channel = channel
@@ -86,7 +86,7 @@ class Entrance(
     ) -> Any:
         ends = time.monotonic() + (details.timeout or 0)
         call = continuation(details, request)
-        if not is_wanted(_words(call)):
+        if not is_auth_required(_error_message(call)):
             return call
         self.is_wanted, self.is_open = True, False
         if kept := _tokens.get(self._key):
@@ -94,15 +94,15 @@ class Entrance(
             can_ask_again = details.method.rpartition("/")[2] in _READS
             seconds = seconds_left(ends)
             if can_ask_again:
-                seconds = min(seconds / 2, _ANSWER_SECONDS)
-            call = continuation(_with(details, kept, seconds), request)
+                seconds = min(seconds / 2, _CACHED_TOKEN_READ_SECONDS)
+            call = continuation(_with_token(details, kept, seconds), request)
             if not self._is_token_stale(call, is_read=can_ask_again):
                 return self._record_result(call)
         least, most = _LOGIN_SECONDS
         token = self._fetch_token(min(max(seconds_left(ends) / 2, least), most))
         seconds = max(seconds_left(ends), least)
         return self._record_result(
-            continuation(_with(details, token, seconds), request)
+            continuation(_with_token(details, token, seconds), request)
         )
 
     def intercept_unary_stream(
@@ -111,13 +111,15 @@ class Entrance(
         """A stream is refused at its first message, so an ordinary call comes before
         it and finds out whether a login is wanted."""
         if self.is_open:
-            details = _with(details, _tokens.get(self._key, ""), details.timeout)
+            details = _with_token(details, _tokens.get(self._key, ""), details.timeout)
         return continuation(details, request)
 
     def _is_token_stale(self, call: Any, *, is_read: bool) -> bool:
         """Whether the member has forgotten the login; then one logs in anew."""
         is_late = call.code() is grpc.StatusCode.DEADLINE_EXCEEDED
-        is_forgotten = any(words in _words(call) for words in OVER)
+        is_forgotten = any(
+            words in _error_message(call) for words in STALE_TOKEN_MESSAGES
+        )
         if is_late or is_forgotten:
             _tokens.pop(self._key, None)
         return is_forgotten or (is_late and is_read)
@@ -128,14 +130,14 @@ class Entrance(
 
     def _fetch_token(self, seconds: float) -> str:
         token = _authenticate(self._channel, self._key[1], seconds)
-        if len(_tokens) >= _MOST_TOKENS:
+        if len(_tokens) >= _MAX_TOKENS:
             _tokens.clear()
         _tokens[self._key] = token
         return token
 
 
 def try_login(
-    endpoint: str, login: Login, seconds: float, trust: Trust | None = None
+    endpoint: str, login: EtcdLogin, seconds: float, trust: Trust | None = None
 ) -> None:
     """BackendError unless the member takes the login and it may do everything."""
     host, _, port = endpoint.rpartition(":")
@@ -148,24 +150,24 @@ def try_login(
             metadata=(("token", token),),
         )
     except grpc.RpcError as error:
-        raise _refusal(endpoint, error, login) from error
+        raise _translate_error(endpoint, error, login) from error
     finally:
         client.close()
-    if _ROLE not in found.roles:
-        raise login_too_weak(login)
+    if _REQUIRED_ROLE not in found.roles:
+        raise missing_root_role_error(login)
 
 
-def _authenticate(channel: Any, login: Login, seconds: float) -> str:
+def _authenticate(channel: Any, login: EtcdLogin, seconds: float) -> str:
     request = etcdrpc.AuthenticateRequest(name=login.user, password=login.password)
     stub = etcdrpc.AuthStub(channel)
     return str(stub.Authenticate(request, timeout=seconds).token)
 
 
-def _refusal(endpoint: str, error: Any, login: Login) -> BackendError:
-    words = _words(error)
-    if is_refused(words):
-        return login_refused(login)
-    if OFF in words:
+def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendError:
+    words = _error_message(error)
+    if is_auth_failed(words):
+        return credentials_rejected_error(login)
+    if AUTH_DISABLED_MESSAGE in words:
         return BackendError(
             say("This cluster needs no credentials: authentication is disabled."),
             code="login_not_wanted",
@@ -181,11 +183,11 @@ def _refusal(endpoint: str, error: Any, login: Login) -> BackendError:
     return BackendError(text, code="login_failed")
 
 
-def _with(details: Any, token: str, seconds: float | None) -> Any:
+def _with_token(details: Any, token: str, seconds: float | None) -> Any:
     metadata = (*(details.metadata or ()), ("token", token))
     return details._replace(metadata=metadata, timeout=seconds)
 
 
-def _words(call: Any) -> str:
+def _error_message(call: Any) -> str:
     """Of a call that was answered there are none."""
     return str(call.details() or "")

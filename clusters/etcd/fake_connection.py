@@ -7,15 +7,15 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import MemberAccess
-from clusters.core.login import Login
-from clusters.core.observed import ListedMember, MemberReport, Releases
+from clusters.core.login import EtcdLogin
+from clusters.core.observed import ListedMember, MemberReport, MemberVersions
 from clusters.core.writes import NOSPACE, Alarm
 from clusters.etcd.connection import Connection
-from clusters.etcd.logins import REFUSED
+from clusters.etcd.logins import CREDENTIALS_REJECTED
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
-from clusters.etcd.pretended import ask
-from clusters.etcd.snapshots import Hashed, Snapshots
+from clusters.etcd.pretended import call_fake
+from clusters.etcd.snapshots import KeyspaceHash, Snapshots
 
 
 class FakeConnection(Connection):
@@ -31,7 +31,9 @@ class FakeConnection(Connection):
         access = self.access(member)
         address, login = access.client.address, access.credentials.login
         try:
-            report = _report(ask(self._socket_of(member), "probe", address, timeout))
+            report = _report(
+                call_fake(self._socket_of(member), "probe", address, timeout)
+            )
         except BackendError as error:
             return MemberReport(
                 endpoint=address, reachable=False, error=str(error.text)
@@ -41,13 +43,15 @@ class FakeConnection(Connection):
         try:
             self.try_login(member, login)
         except BackendError as error:
-            return replace(report, is_login_refused=error.code == REFUSED)
+            return replace(report, is_login_refused=error.code == CREDENTIALS_REJECTED)
         return replace(report, is_authenticated=True)
 
     def probe_proxy(self, member: str, timeout: float) -> bool | None:
         socket_path, address = self._target(member)
         try:
-            is_proxy: bool | None = ask(socket_path, "probe_proxy", address, timeout)
+            is_proxy: bool | None = call_fake(
+                socket_path, "probe_proxy", address, timeout
+            )
         except BackendError:
             return None
         return is_proxy
@@ -56,9 +60,9 @@ class FakeConnection(Connection):
         """Return True: fake members have no peer traffic to wait for."""
         return True
 
-    def try_login(self, member: str, login: Login) -> None:
+    def try_login(self, member: str, login: EtcdLogin) -> None:
         socket_path, address = self._target(member)
-        ask(socket_path, "member_login", login.user, login.password, address)
+        call_fake(socket_path, "member_login", login.user, login.password, address)
 
     def membership(self, member: str) -> Membership:
         return PretendedMembership(*self._target(member))
@@ -102,7 +106,7 @@ class PretendedMembership:
         self._call("disarm", member_id)
 
     def _call(self, verb: str, *args: Any) -> Any:
-        return ask(self._socket_path, verb, *args, self._endpoint)
+        return call_fake(self._socket_path, verb, *args, self._endpoint)
 
 
 class PretendedMaintenance:
@@ -131,8 +135,8 @@ class PretendedMaintenance:
     def test_write(self) -> None:
         self._call("member_test_write")
 
-    def releases(self) -> Releases:
-        return Releases(**self._call("member_releases"))
+    def releases(self) -> MemberVersions:
+        return MemberVersions(**self._call("member_releases"))
 
     def downgrade(self, line: str) -> None:
         self._call("member_downgrade", line)
@@ -141,7 +145,7 @@ class PretendedMaintenance:
         self._call("member_downgrade", "")
 
     def _call(self, verb: str, *args: Any) -> Any:
-        return ask(self._socket_path, verb, *args, self._endpoint)
+        return call_fake(self._socket_path, verb, *args, self._endpoint)
 
 
 class PretendedSnapshots:
@@ -151,14 +155,20 @@ class PretendedSnapshots:
         self._socket_path = socket_path
         self._endpoint = endpoint
 
-    def hashed(self, revision: int) -> Hashed:
-        return Hashed(**ask(self._socket_path, "member_hash", revision, self._endpoint))
+    def hashed(self, revision: int) -> KeyspaceHash:
+        return KeyspaceHash(
+            **call_fake(self._socket_path, "member_hash", revision, self._endpoint)
+        )
 
     def keys(self, revision: int) -> int:
-        return int(ask(self._socket_path, "member_keys", revision, self._endpoint))
+        return int(
+            call_fake(self._socket_path, "member_keys", revision, self._endpoint)
+        )
 
     def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:  # noqa: ARG002 (it is quick)
-        whole = bytes.fromhex(ask(self._socket_path, "member_copy", self._endpoint))
+        whole = bytes.fromhex(
+            call_fake(self._socket_path, "member_copy", self._endpoint)
+        )
         yield whole
         yield hashlib.sha256(whole).digest()
 

@@ -1,8 +1,8 @@
-"""The HTTP client for discovery services (`Caller`) and for members (`get`).
+"""The HTTP client for discovery services (`HttpClient`) and for members (`get`).
 
 The server may be slow, send without end, or be something else. Every request is
 therefore limited in time and size, follows no redirects, stores no cookies and ignores
-the environment. A `Caller` reuses its connections and is thread-safe.
+the environment. A `HttpClient` reuses its connections and is thread-safe.
 """
 
 import functools
@@ -27,25 +27,25 @@ import urllib3.connection
 import urllib3.exceptions
 
 from clusters.core.addresses import address_problem
-from clusters.core.causes import causes_of
+from clusters.core.causes import iter_causes
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.access import Trust
 from clusters.core.text import Text, quote, say
 from clusters.etcd.deadline import seconds_left
 
 CONNECT_SECONDS = 2.0
-LONGEST_ANSWER = 64 * 1024
-MOST_QUOTED = 120
-_MOST_CONNECTIONS = 32
+MAX_RESPONSE_BYTES = 64 * 1024
+MAX_QUOTE_LENGTH = 120
+_MAX_CONNECTIONS = 32
 # A member's /metrics has some 200 kB.
 _MAX_MEMBER_BYTES = 8 * 1024**2
 _ERRORS = (urllib3.exceptions.HTTPError, http.client.HTTPException, OSError)
 
-Unreachable = Callable[[Text], Unavailable]
+UnreachableErrorFactory = Callable[[Text], Unavailable]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Answer:
+class PlainResponse:
     """What came back, about `timestamp`. A body that `is_truncated` was longer than is read."""
 
     status: int
@@ -60,7 +60,7 @@ class Answer:
         words = "" if self.is_html else " ".join(self.text.split())
         if not words:
             return say("it answered {status}", status=self.status)
-        quoted = quote(words, MOST_QUOTED)
+        quoted = quote(words, MAX_QUOTE_LENGTH)
         return say("it answered {status}: {words}", status=self.status, words=quoted)
 
     @property
@@ -95,7 +95,9 @@ class Answer:
         return found if isinstance(found, dict) else {}
 
 
-def get(endpoint: str, path: str, seconds: float, trust: Trust | None = None) -> Answer:
+def http_get(
+    endpoint: str, path: str, seconds: float, trust: Trust | None = None
+) -> PlainResponse:
     """Send one request to the member at HOST:PORT, over TLS if `trust` is given.
 
     Raise TimeoutError unless the whole response arrives within `seconds`, and OSError
@@ -107,25 +109,27 @@ def get(endpoint: str, path: str, seconds: float, trust: Trust | None = None) ->
             connection.request("GET", path, preload_content=False)
             connection.timeout = seconds_left(deadline)
             with connection.getresponse() as response:
-                body = _read(response, _MAX_MEMBER_BYTES)
+                body = _read_body(response, _MAX_MEMBER_BYTES)
     except _ERRORS as error:
-        is_late = any(isinstance(cause, TimeoutError) for cause in causes_of(error))
+        is_late = any(isinstance(cause, TimeoutError) for cause in iter_causes(error))
         raise (TimeoutError if is_late else OSError)(str(error)) from error
     if len(body) > _MAX_MEMBER_BYTES:
         raise OSError("the response is too long")
-    return Answer(status=response.status, headers=response.headers, body=body)
+    return PlainResponse(status=response.status, headers=response.headers, body=body)
 
 
-def _member_connection(endpoint: str, seconds: float, trust: Trust | None) -> "_Timed":
+def _member_connection(
+    endpoint: str, seconds: float, trust: Trust | None
+) -> "_DeadlineConnection":
     host, _, port = endpoint.rpartition(":")
     if trust is None:
-        connection = _Timed(host, int(port), timeout=seconds)
+        connection = _DeadlineConnection(host, int(port), timeout=seconds)
     else:
-        connection = _TimedTls(
+        connection = _DeadlineTlsConnection(
             host,
             int(port),
             timeout=seconds,
-            ssl_context=_trust(trust),
+            ssl_context=_get_ssl_context(trust),
             server_hostname=trust.name or None,
         )
     # A member is dialed at whichever address of its host it was bound to.
@@ -133,10 +137,10 @@ def _member_connection(endpoint: str, seconds: float, trust: Trust | None) -> "_
     return connection
 
 
-class Caller:
+class HttpClient:
     """Asks one service; `unreachable` makes the error for silence out of a reason."""
 
-    def __init__(self, timeout: float, unreachable: Unreachable) -> None:
+    def __init__(self, timeout: float, unreachable: UnreachableErrorFactory) -> None:
         self._timeout = timeout
         self._unreachable = unreachable
         self._session = requests.Session()
@@ -148,13 +152,13 @@ class Caller:
         for scheme in ("http://", "https://"):
             self._session.mount(scheme, _Adapter())
 
-    def get(self, url: str) -> Answer:
+    def get(self, url: str) -> PlainResponse:
         return self._request("GET", url)
 
-    def put(self, url: str, form: Mapping[str, str]) -> Answer:
+    def put(self, url: str, form: Mapping[str, str]) -> PlainResponse:
         return self._request("PUT", url, form)
 
-    def delete(self, url: str) -> Answer:
+    def delete(self, url: str) -> PlainResponse:
         return self._request("DELETE", url)
 
     def close(self) -> None:
@@ -168,7 +172,7 @@ class Caller:
 
     def _request(
         self, method: str, url: str, form: Mapping[str, str] | None = None
-    ) -> Answer:
+    ) -> PlainResponse:
         asked = time.time()
         try:
             with self._session.request(
@@ -179,29 +183,31 @@ class Caller:
                 allow_redirects=False,
                 stream=True,
             ) as response:
-                body = _read(response.raw, LONGEST_ANSWER)
-                return Answer(
+                body = _read_body(response.raw, MAX_RESPONSE_BYTES)
+                return PlainResponse(
                     status=response.status_code,
                     headers=response.headers,
-                    body=body[:LONGEST_ANSWER],
-                    is_truncated=len(body) > LONGEST_ANSWER,
+                    body=body[:MAX_RESPONSE_BYTES],
+                    is_truncated=len(body) > MAX_RESPONSE_BYTES,
                     timestamp=(asked + time.time()) / 2,
                 )
         except _ERRORS as error:  # those of requests are OSErrors
             raise self._unreachable(self._reason(error)) from error
 
     def _reason(self, error: BaseException) -> Text:
-        causes = tuple(causes_of(error))
+        causes = tuple(iter_causes(error))
         for kinds, reason in _REASONS:
             if any(isinstance(cause, kinds) for cause in causes):
                 return Text(reason.template, {"seconds": f"{self._timeout:g}"})
         for cause in causes:
-            if isinstance(cause, _NotDialledError):
+            if isinstance(cause, _ForbiddenAddressError):
                 return cause.reason
             if isinstance(cause, ssl.SSLError):
                 words = getattr(cause, "verify_message", "") or cause.reason
-                return say("TLS failed: {words}", words=quote(str(words), MOST_QUOTED))
-        return quote(str(causes[-1]), MOST_QUOTED)
+                return say(
+                    "TLS failed: {words}", words=quote(str(words), MAX_QUOTE_LENGTH)
+                )
+        return quote(str(causes[-1]), MAX_QUOTE_LENGTH)
 
 
 _REASONS: tuple[tuple[tuple[type[BaseException], ...], Text], ...] = (
@@ -225,7 +231,7 @@ _REASONS: tuple[tuple[tuple[type[BaseException], ...], Text], ...] = (
 )
 
 
-def _read(raw: Any, limit: int) -> bytes:
+def _read_body(raw: Any, limit: int) -> bytes:
     """At most one byte too many. Only a second read tells that a body ended early."""
     body = b""
     while len(body) <= limit:
@@ -236,7 +242,7 @@ def _read(raw: Any, limit: int) -> bytes:
     return body
 
 
-class _NotDialledError(OSError):
+class _ForbiddenAddressError(OSError):
     """The name of the host leads to an address that is never asked."""
 
     def __init__(self, reason: Text) -> None:
@@ -244,7 +250,7 @@ class _NotDialledError(OSError):
         super().__init__(str(reason))
 
 
-class _TimedSocket(socket.socket):
+class _DeadlineSocket(socket.socket):
     """Reads until `deadline`, however slowly the bytes drip.
 
     A socket's own time-out begins again with every byte.
@@ -261,11 +267,11 @@ class _TimedSocket(socket.socket):
         return super().recv_into(*args, **named)
 
 
-class _TimedTlsSocket(_TimedSocket, ssl.SSLSocket):
+class _DeadlineTlsSocket(_DeadlineSocket, ssl.SSLSocket):
     """The same over TLS."""
 
 
-class _Timed(urllib3.connection.HTTPConnection):
+class _DeadlineConnection(urllib3.connection.HTTPConnection):
     """What plain connections and those over TLS have in common."""
 
     checks_address = True
@@ -273,48 +279,48 @@ class _Timed(urllib3.connection.HTTPConnection):
     def _new_conn(self) -> socket.socket:
         raw = super()._new_conn()
         seconds, found = raw.gettimeout(), str(raw.getpeername()[0])
-        timed = _TimedSocket(fileno=raw.detach())
+        timed = _DeadlineSocket(fileno=raw.detach())
         timed.settimeout(seconds)
         problem = address_problem(found.partition("%")[0])
         if problem is None or not self.checks_address:
             return timed
         timed.close()
-        raise _NotDialledError(problem)
+        raise _ForbiddenAddressError(problem)
 
     def getresponse(self) -> Any:
-        if isinstance(self.sock, _TimedSocket) and self.timeout is not None:
+        if isinstance(self.sock, _DeadlineSocket) and self.timeout is not None:
             self.sock.deadline = time.monotonic() + self.timeout
         return super().getresponse()
 
 
-class _TimedTls(_Timed, urllib3.connection.HTTPSConnection):
+class _DeadlineTlsConnection(_DeadlineConnection, urllib3.connection.HTTPSConnection):
     """A connection over TLS."""
 
 
 class _Pool(urllib3.HTTPConnectionPool):
     """Plain connections."""
 
-    ConnectionCls = _Timed
+    ConnectionCls = _DeadlineConnection
 
 
 class _TlsPool(urllib3.HTTPSConnectionPool):
     """Connections over TLS."""
 
-    ConnectionCls = _TimedTls
+    ConnectionCls = _DeadlineTlsConnection
 
     def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named, ssl_context=_trust())
+        super().__init__(*args, **named, ssl_context=_get_ssl_context())
 
 
 @functools.lru_cache(maxsize=64)
-def _trust(trust: Trust | None = None) -> ssl.SSLContext:
+def _get_ssl_context(trust: Trust | None = None) -> ssl.SSLContext:
     """Return a TLS context with the given certificates, or with the system's CAs.
 
     It is created on first use and cached: loading CAs takes longer than most requests.
     """
     roots = trust.roots if trust else ""
     context = ssl.create_default_context(cadata=roots or None)
-    context.sslsocket_class = _TimedTlsSocket
+    context.sslsocket_class = _DeadlineTlsSocket
     if trust is None:
         return context
     # Accept what gRPC accepts. Python 3.13 requires extensions that many CAs omit.
@@ -332,7 +338,7 @@ class _Adapter(requests.adapters.HTTPAdapter):
     """Tries once."""
 
     def __init__(self) -> None:
-        super().__init__(max_retries=0, pool_maxsize=_MOST_CONNECTIONS)
+        super().__init__(max_retries=0, pool_maxsize=_MAX_CONNECTIONS)
 
     def init_poolmanager(self, *args: Any, **named: Any) -> None:
         super().init_poolmanager(*args, **named)

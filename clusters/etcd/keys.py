@@ -11,17 +11,17 @@ from typing import Any, TypeVar
 from clusters.core.addresses import Address
 from clusters.core.etcd.access import Trust
 from clusters.core.meeting import StoreAccess
-from clusters.etcd.certificates import system_roots, whoever_answers
+from clusters.etcd.certificates import fetch_server_identity, system_roots
 
-Found = TypeVar("Found")
-Ask = Callable[[Any], Found]
+ResultT = TypeVar("ResultT")
+RpcCall = Callable[[Any], ResultT]
 
-_AWAY = frozenset({"UNAVAILABLE", "DEADLINE_EXCEEDED"})
-_LOGIN_IS_OVER = ("invalid auth token", "revision of auth store is old")
-_NO_LOGIN_NEEDED = "authentication is not enabled"
+_UNREACHABLE_CODES = frozenset({"UNAVAILABLE", "DEADLINE_EXCEEDED"})
+_STALE_TOKEN_MESSAGES = ("invalid auth token", "revision of auth store is old")
+_AUTH_DISABLED_MESSAGE = "authentication is not enabled"
 
 
-class RpcRefusal(Exception):  # noqa: N818 (what a server says, not a mistake of ours)
+class RpcCallError(Exception):  # noqa: N818 (what a server says, not a mistake of ours)
     """What came back instead of an answer: gRPC's name of it, and the words."""
 
     def __init__(self, code: str, words: str) -> None:
@@ -31,7 +31,7 @@ class RpcRefusal(Exception):  # noqa: N818 (what a server says, not a mistake of
 
     @property
     def is_unreachable(self) -> bool:
-        return self.code in _AWAY
+        return self.code in _UNREACHABLE_CODES
 
 
 class KeyClient:
@@ -47,13 +47,13 @@ class KeyClient:
         self._clients: dict[Address, Any] = {}
         self._lock = threading.RLock()
 
-    def call(self, ask: Ask[Found]) -> Found:
+    def call(self, ask: RpcCall[ResultT]) -> ResultT:
         """The first answer of any endpoint; the last refusal when all are away."""
-        refusal = RpcRefusal("UNAVAILABLE", "there is no endpoint")
+        refusal = RpcCallError("UNAVAILABLE", "there is no endpoint")
         for endpoint in tuple(self._endpoints):
             try:
                 found = self._call(endpoint, ask)
-            except RpcRefusal as error:
+            except RpcCallError as error:
                 refusal = error
                 if not error.is_unreachable:
                     raise
@@ -68,29 +68,29 @@ class KeyClient:
                 client.close()
             self._clients.clear()
 
-    def _call(self, endpoint: Address, ask: Ask[Found]) -> Found:
+    def _call(self, endpoint: Address, ask: RpcCall[ResultT]) -> ResultT:
         """Once more after a new login, which a store forgets when it starts again."""
         try:
             return self._call_once(endpoint, ask)
-        except RpcRefusal as refusal:
+        except RpcCallError as refusal:
             # The next call dials anew, and does not wait for this one's back-off.
-            is_over = any(words in refusal.message for words in _LOGIN_IS_OVER)
+            is_over = any(words in refusal.message for words in _STALE_TOKEN_MESSAGES)
             if is_over or refusal.is_unreachable:
                 self._drop(endpoint)
             if not is_over:
                 raise
         return self._call_once(endpoint, ask)
 
-    def _call_once(self, endpoint: Address, ask: Ask[Found]) -> Found:
+    def _call_once(self, endpoint: Address, ask: RpcCall[ResultT]) -> ResultT:
         from clusters.etcd.compat import grpc
 
         try:
             return ask(self._client(endpoint))
         except grpc.RpcError as error:
             words = str(error.details() or "")
-            raise RpcRefusal(error.code().name, words) from error
+            raise RpcCallError(error.code().name, words) from error
         except OSError as error:  # of the look at a certificate
-            raise RpcRefusal("UNAVAILABLE", str(error)) from error
+            raise RpcCallError("UNAVAILABLE", str(error)) from error
 
     def _client(self, endpoint: Address) -> Any:
         with self._lock:
@@ -114,7 +114,9 @@ class KeyClient:
         access = self._access
         roots, name = access.ca or system_roots(), ""
         if access.skip_verify:
-            roots, name = whoever_answers(endpoint.host, endpoint.port, self._timeout)
+            roots, name = fetch_server_identity(
+                endpoint.host, endpoint.port, self._timeout
+            )
         return Trust(roots=roots, cert=access.cert, key=access.key, name=name)
 
     def _authenticate(self, client: Any) -> None:
@@ -131,7 +133,7 @@ class KeyClient:
                 request, timeout=self._timeout
             )
         except grpc.RpcError as error:
-            if _NO_LOGIN_NEEDED not in str(error.details()):
+            if _AUTH_DISABLED_MESSAGE not in str(error.details()):
                 raise
         else:
             client.metadata = (("token", login.token),)

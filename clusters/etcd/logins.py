@@ -1,48 +1,51 @@
 """What etcd says about logins, told to people. It loads no gRPC."""
 
 from clusters.core.errors import BackendError
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.text import Text, quote, say
 
 # In all versions, in front of which some say "etcdserver:" and others "auth:".
-_WANTED = "user name is empty"
-_REFUSED = "authentication failed"
-_TOO_WEAK = ("etcdserver: permission denied", "auth: permission denied")
-OFF = "authentication is not enabled"
+_AUTH_REQUIRED_MESSAGE = "user name is empty"
+_AUTH_FAILED_MESSAGE = "authentication failed"
+_PERMISSION_DENIED_MESSAGES = (
+    "etcdserver: permission denied",
+    "auth: permission denied",
+)
+AUTH_DISABLED_MESSAGE = "authentication is not enabled"
 # A member forgets logins when it starts again, and all of them when a user changes.
-OVER = ("invalid auth token", "revision of auth store is old")
+STALE_TOKEN_MESSAGES = ("invalid auth token", "revision of auth store is old")
 
-REFUSED = "login_refused"
-NEEDED = "login_needed"
+CREDENTIALS_REJECTED = "login_refused"
+CREDENTIALS_REQUIRED = "login_needed"
 
 
-def is_wanted(words: str) -> bool:
+def is_auth_required(words: str) -> bool:
     """Whether a call was refused for the lack of a login."""
-    return _WANTED in words
+    return _AUTH_REQUIRED_MESSAGE in words
 
 
-def is_refused(words: str) -> bool:
+def is_auth_failed(words: str) -> bool:
     """Whether the user or the password is wrong."""
-    return _REFUSED in words
+    return _AUTH_FAILED_MESSAGE in words
 
 
-def refusal(words: str, login: Login | None) -> BackendError | None:
+def translate_auth_error(words: str, login: EtcdLogin | None) -> BackendError | None:
     """What stands between the panel and a member; None when it is something else."""
     if login is None:
-        return login_needed() if is_wanted(words) else None
-    if is_refused(words):
-        return login_refused(login)
-    is_too_weak = any(known in words for known in _TOO_WEAK)
-    return login_too_weak(login) if is_too_weak else None
+        return credentials_required_error() if is_auth_required(words) else None
+    if is_auth_failed(words):
+        return credentials_rejected_error(login)
+    is_too_weak = any(known in words for known in _PERMISSION_DENIED_MESSAGES)
+    return missing_root_role_error(login) if is_too_weak else None
 
 
-def login_needed() -> BackendError:
+def credentials_required_error() -> BackendError:
     return BackendError(
         say(
             "This cluster requires authentication, and the panel has no etcd "
             "credentials."
         ),
-        code=NEEDED,
+        code=CREDENTIALS_REQUIRED,
         advice=say(
             "Set the etcd credentials on the cluster's page or with etcdpanel "
             "set-credentials. Or take the snapshot yourself: etcdctl --user root "
@@ -51,18 +54,18 @@ def login_needed() -> BackendError:
     )
 
 
-def login_refused(login: Login) -> BackendError:
+def credentials_rejected_error(login: EtcdLogin) -> BackendError:
     return BackendError(
         say(
             "etcd rejected the panel's credentials for the user {user}.",
             user=quote(login.user),
         ),
-        code=REFUSED,
-        advice=HOW_TO_CHANGE,
+        code=CREDENTIALS_REJECTED,
+        advice=CHANGE_CREDENTIALS_ADVICE,
     )
 
 
-def login_too_weak(login: Login) -> BackendError:
+def missing_root_role_error(login: EtcdLogin) -> BackendError:
     return BackendError(
         say(
             "The etcd user {user} lacks the root role, which this action requires.",
@@ -77,7 +80,7 @@ def login_too_weak(login: Login) -> BackendError:
     )
 
 
-HOW_TO_CHANGE: Text = say(
+CHANGE_CREDENTIALS_ADVICE: Text = say(
     "Set the current credentials on the cluster's page or with etcdpanel "
     "set-credentials. After a restore, users and passwords are those of the snapshot."
 )

@@ -6,23 +6,27 @@ from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import Login
-from clusters.core.observed import Releases
+from clusters.core.login import EtcdLogin
+from clusters.core.observed import MemberVersions
 from clusters.core.text import quote, say
 from clusters.core.writes import Alarm
-from clusters.etcd.http import get
-from clusters.etcd.logins import NEEDED, REFUSED, refusal
-from clusters.etcd.membership import SECONDS
+from clusters.etcd.http import http_get
+from clusters.etcd.logins import (
+    CREDENTIALS_REJECTED,
+    CREDENTIALS_REQUIRED,
+    translate_auth_error,
+)
+from clusters.etcd.membership import CALL_SECONDS
 
 # A large file takes minutes; nobody but that member waits for it.
 DEFRAGMENT_SECONDS = 900.0
 _DOWNGRADE_SECONDS = 10.0
 # What was asked before is done, or under way.
-_DONE_BEFORE = (
+_ALREADY_DONE_MESSAGES = (
     *("has been compacted", "downgrade job in progress"),
     "no inflight downgrade job",
 )
-_LATER = {"UNAVAILABLE", "DEADLINE_EXCEEDED"}
+_RETRYABLE_CODES = {"UNAVAILABLE", "DEADLINE_EXCEEDED"}
 
 
 class Maintenance(Protocol):
@@ -49,7 +53,7 @@ class Maintenance(Protocol):
         """Commit a write that changes neither keys nor the revision."""
         ...
 
-    def releases(self) -> Releases: ...
+    def releases(self) -> MemberVersions: ...
 
     def downgrade(self, line: str) -> None:
         """Let all members write what an older release (3.5) can read."""
@@ -64,7 +68,7 @@ class EtcdMaintenance:
     """By gRPC, at HOST:PORT."""
 
     def __init__(
-        self, endpoint: str, login: Login | None = None, trust: Trust | None = None
+        self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
     ) -> None:
         self._host, _, port = endpoint.rpartition(":")
         self._port = int(port)
@@ -109,15 +113,17 @@ class EtcdMaintenance:
         request = etcdrpc.LeaseGrantRequest(TTL=1)
         self._call_with_anonymous_fallback("leasestub", "LeaseGrant", request)
 
-    def releases(self) -> Releases:
+    def releases(self) -> MemberVersions:
         try:
             said = json.loads(
-                get(f"{self._host}:{self._port}", "/version", SECONDS, self._trust).body
+                http_get(
+                    f"{self._host}:{self._port}", "/version", CALL_SECONDS, self._trust
+                ).body
             )
         except (OSError, ValueError) as error:
             words = say("{name} does not answer.", name=f"{self._host}:{self._port}")
             raise Unavailable(words, code="member_down") from error
-        return Releases(
+        return MemberVersions(
             server=str(said.get("etcdserver", "")),
             cluster=str(said.get("etcdcluster", "")),
             storage=str(said.get("storage", "")),
@@ -144,16 +150,16 @@ class EtcdMaintenance:
         user for alarms and leases.
         """
         try:
-            return self._call(stub, name, request, SECONDS)
+            return self._call(stub, name, request, CALL_SECONDS)
         except BackendError as error:
-            if error.code != REFUSED:
+            if error.code != CREDENTIALS_REJECTED:
                 raise
             rejected = error
         anonymous = EtcdMaintenance(f"{self._host}:{self._port}", trust=self._trust)
         try:
-            return anonymous._call(stub, name, request, SECONDS)
+            return anonymous._call(stub, name, request, CALL_SECONDS)
         except BackendError as error:
-            if error.code == NEEDED:
+            if error.code == CREDENTIALS_REQUIRED:
                 raise rejected from error
             raise
 
@@ -166,12 +172,12 @@ class EtcdMaintenance:
             return getattr(getattr(client, stub), name)(request, timeout=seconds)
         except grpc.RpcError as error:
             words = str(error.details() or error.code().name)
-            if any(known in words for known in _DONE_BEFORE):
+            if any(known in words for known in _ALREADY_DONE_MESSAGES):
                 return None
-            if shut := refusal(words, self._login):
+            if shut := translate_auth_error(words, self._login):
                 raise shut from error
             text = say("etcd refused: {why}", why=quote(words))
-            if error.code().name in _LATER:
+            if error.code().name in _RETRYABLE_CODES:
                 raise Unavailable(text, code="maintenance_unavailable") from error
             raise BackendError(text, code="maintenance_refused") from error
         finally:

@@ -10,19 +10,19 @@ from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.observed import ListedMember
 from clusters.core.text import quote, say
-from clusters.etcd.client import listed
-from clusters.etcd.logins import refusal
+from clusters.etcd.client import parse_member_list
+from clusters.etcd.logins import translate_auth_error
 
 # Each call; while there is no quorum it would wait for longer.
-SECONDS = 3.0
-MOVE_SECONDS = 2.0
+CALL_SECONDS = 3.0
+MOVE_LEADER_SECONDS = 2.0
 # As etcd takes a peer URL, and no other.
 _PEER_URL = re.compile(r"https?://[^/\s:]+:\d{1,5}|https?://\[[0-9a-fA-F:]+\]:\d{1,5}")
 # It may just have been done, or is done in a moment: one looks again.
-_CHANGING = (
+_TRANSIENT_MESSAGES = (
     "already exist",
     "in sync with leader",
     "can only promote a learner",
@@ -68,7 +68,7 @@ class EtcdMembership:
     """By gRPC, at HOST:PORT."""
 
     def __init__(
-        self, endpoint: str, login: Login | None = None, trust: Trust | None = None
+        self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
     ) -> None:
         self._host, _, port = endpoint.rpartition(":")
         self._port = int(port)
@@ -80,15 +80,15 @@ class EtcdMembership:
             lambda rpc, client: client.clusterstub.MemberList(
                 # 3.4 does not know it, and answers from its own memory.
                 rpc.MemberListRequest(linearizable=True),
-                timeout=SECONDS,
+                timeout=CALL_SECONDS,
             )
         )
-        return listed(answer)
+        return parse_member_list(answer)
 
     def remove(self, member_id: int) -> None:
         self._call(
             lambda rpc, client: client.clusterstub.MemberRemove(
-                rpc.MemberRemoveRequest(ID=member_id), timeout=SECONDS
+                rpc.MemberRemoveRequest(ID=member_id), timeout=CALL_SECONDS
             )
         )
 
@@ -97,28 +97,28 @@ class EtcdMembership:
         self._call(
             lambda rpc, client: client.clusterstub.MemberAdd(
                 rpc.MemberAddRequest(peerURLs=[peer_url], isLearner=True),
-                timeout=SECONDS,
+                timeout=CALL_SECONDS,
             )
         )
 
     def promote(self, member_id: int) -> None:
         self._call(
             lambda rpc, client: client.clusterstub.MemberPromote(
-                rpc.MemberPromoteRequest(ID=member_id), timeout=SECONDS
+                rpc.MemberPromoteRequest(ID=member_id), timeout=CALL_SECONDS
             )
         )
 
     def move_leader(self, member_id: int) -> None:
         self._call(
             lambda rpc, client: client.maintenancestub.MoveLeader(
-                rpc.MoveLeaderRequest(targetID=member_id), timeout=MOVE_SECONDS
+                rpc.MoveLeaderRequest(targetID=member_id), timeout=MOVE_LEADER_SECONDS
             )
         )
 
     def alarmed(self) -> frozenset[int]:
         answer = self._call(
             lambda rpc, client: client.maintenancestub.Alarm(
-                rpc.AlarmRequest(action=rpc.AlarmRequest.GET), timeout=SECONDS
+                rpc.AlarmRequest(action=rpc.AlarmRequest.GET), timeout=CALL_SECONDS
             )
         )
         return frozenset(alarm.memberID for alarm in answer.alarms)
@@ -135,7 +135,7 @@ class EtcdMembership:
                     memberID=member_id,
                     alarm=rpc.AlarmType.Value(alarm),
                 ),
-                timeout=SECONDS,
+                timeout=CALL_SECONDS,
             )
         )
 
@@ -143,13 +143,15 @@ class EtcdMembership:
         from clusters.etcd.compat import etcdrpc, grpc
         from clusters.etcd.entrance import open_member
 
-        client = open_member(self._host, self._port, SECONDS, self._login, self._trust)
+        client = open_member(
+            self._host, self._port, CALL_SECONDS, self._login, self._trust
+        )
         try:
             return ask(etcdrpc, client)
         except grpc.RpcError as error:
             words = str(error.details() or "")
-            shut = refusal(words, self._login)
-            raise shut or _refusal(error.code().name, words) from error
+            shut = translate_auth_error(words, self._login)
+            raise shut or _translate_error(error.code().name, words) from error
         finally:
             client.close()
 
@@ -159,9 +161,9 @@ def check_peer_url(url: str) -> None:
         raise ValueError(f"not the URL of a peer: {url!r}")
 
 
-def _refusal(code: str, details: str) -> BackendError:
+def _translate_error(code: str, details: str) -> BackendError:
     words = quote(details.removeprefix("etcdserver: ") or code.lower())
-    if any(known in details for known in _CHANGING):
+    if any(known in details for known in _TRANSIENT_MESSAGES):
         return BackendError(words, code="members_changing")
     if code in {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}:
         text = say("etcd cannot change its membership right now: {why}", why=words)

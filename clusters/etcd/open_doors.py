@@ -16,10 +16,10 @@ from typing import Any
 from clusters.core.etcd.access import Trust
 from clusters.core.observed import NO_LEADER, ListedMember, MemberReport
 from clusters.etcd.deadline import seconds_left
-from clusters.etcd.http import Answer, get
+from clusters.etcd.http import PlainResponse, http_get
 
 _ALARMS = ("NOSPACE", "CORRUPT")
-_NUMBERS = (
+_METRIC_NAMES = (
     "etcd_server_has_leader",
     "etcd_server_is_leader",
     "etcd_server_is_learner",
@@ -29,23 +29,25 @@ _NUMBERS = (
     "etcd_mvcc_db_total_size_in_use_in_bytes",
     "etcd_debugging_mvcc_current_revision",
 )
-_NUMBER = re.compile(rf"^({'|'.join(_NUMBERS)}) (\S+)$", re.MULTILINE)
-_LABEL = re.compile(r'^(etcd_server_(?:id|version))\{\w+="([^"]*)"\}', re.MULTILINE)
+_METRIC_LINE = re.compile(rf"^({'|'.join(_METRIC_NAMES)}) (\S+)$", re.MULTILINE)
+_LABEL_LINE = re.compile(
+    r'^(etcd_server_(?:id|version))\{\w+="([^"]*)"\}', re.MULTILINE
+)
 
-_Fetch = Callable[[str], Answer]
+_Fetch = Callable[[str], PlainResponse]
 
 
-def ask_openly(
+def probe_unauthenticated(
     endpoint: str, seconds: float, trust: Trust | None = None
 ) -> MemberReport:
     """A member that wants a login, by what it tells everybody; never raises."""
     ends = time.monotonic() + seconds
 
-    def fetch(path: str) -> Answer:
-        return get(endpoint, path, seconds_left(ends), trust)
+    def fetch(path: str) -> PlainResponse:
+        return http_get(endpoint, path, seconds_left(ends), trust)
 
-    serves, alarms = _health(fetch)
-    texts, numbers = _metrics(fetch)
+    serves, alarms = _check_health(fetch)
+    texts, numbers = _read_metrics(fetch)
     member_id = int(texts.get("etcd_server_id", "0"), 16)
     leads = bool(numbers.get("etcd_server_is_leader"))
     is_learner = bool(numbers.get("etcd_server_is_learner"))
@@ -75,32 +77,34 @@ def ask_openly(
     )
 
 
-def ask_peer_port(
+def query_peer_port(
     endpoint: str, seconds: float, trust: Trust | None = None
 ) -> tuple[int, tuple[ListedMember, ...]]:
     """The cluster's ID and the list that a member gives to its peers; 0: none."""
     try:
-        answer = get(endpoint, "/members", seconds, trust)
+        answer = http_get(endpoint, "/members", seconds, trust)
         rows = json.loads(answer.body)
-        return int(answer.headers["x-etcd-cluster-id"], 16), tuple(map(_listed, rows))
+        return int(answer.headers["x-etcd-cluster-id"], 16), tuple(
+            map(_parse_member, rows)
+        )
     except (OSError, ValueError, LookupError, TypeError):
         return 0, ()
 
 
-def _health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:
+def _check_health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:
     """Whether it answered a linearizable read, and the alarms.
 
     An alarm makes it ill as long as it is not left out of the question.
     """
-    if _is_well(fetch):
+    if _is_healthy(fetch):
         return True, ()
-    if not _is_well(fetch, *_ALARMS):
+    if not _is_healthy(fetch, *_ALARMS):
         return False, ()
     others = {alarm: [a for a in _ALARMS if a != alarm] for alarm in _ALARMS}
-    return True, tuple(a for a in _ALARMS if not _is_well(fetch, *others[a]))
+    return True, tuple(a for a in _ALARMS if not _is_healthy(fetch, *others[a]))
 
 
-def _is_well(fetch: _Fetch, *without: str) -> bool:
+def _is_healthy(fetch: _Fetch, *without: str) -> bool:
     """Also when it has no such page: then nothing speaks against it."""
     query = "&".join(f"exclude={alarm}" for alarm in without)
     try:
@@ -114,16 +118,18 @@ def _is_well(fetch: _Fetch, *without: str) -> bool:
     return is_left_out or answer.status != HTTPStatus.SERVICE_UNAVAILABLE
 
 
-def _metrics(fetch: _Fetch) -> tuple[Mapping[str, str], Mapping[str, int]]:
+def _read_metrics(fetch: _Fetch) -> tuple[Mapping[str, str], Mapping[str, int]]:
     """Its names for itself, and its numbers."""
     with suppress(OSError, ValueError):
         page = fetch("/metrics").text
-        numbers = {name: int(float(value)) for name, value in _NUMBER.findall(page)}
-        return dict(_LABEL.findall(page)), numbers
+        numbers = {
+            name: int(float(value)) for name, value in _METRIC_LINE.findall(page)
+        }
+        return dict(_LABEL_LINE.findall(page)), numbers
     return {}, {}
 
 
-def _listed(row: Mapping[str, Any]) -> ListedMember:
+def _parse_member(row: Mapping[str, Any]) -> ListedMember:
     return ListedMember(
         id=int(row["id"]),
         name=row.get("name", ""),

@@ -5,15 +5,15 @@ import time
 from http import HTTPStatus
 
 from clusters.core.etcd.access import Trust
-from clusters.etcd.http import get
+from clusters.etcd.http import http_get
 
 # What a member asks the others before it bootstraps.
-_QUESTION = "/members"
+_MEMBERS_PATH = "/members"
 _TRY_SECONDS = 0.3
-_PAUSE = 0.005
+_POLL_SECONDS = 0.005
 # A proxy passes on everything but this, so that it looks like a member.
-_PROXY = "/v2/config/local/proxy"
-_PROXY_ANSWERS = frozenset({HTTPStatus.OK, HTTPStatus.NOT_FOUND})
+_PROXY_PATH = "/v2/config/local/proxy"
+_PROXY_STATUSES = frozenset({HTTPStatus.OK, HTTPStatus.NOT_FOUND})
 
 
 def await_peer_answer(
@@ -22,9 +22,9 @@ def await_peer_answer(
     """Whether HOST:PORT, a peer port, answered within the time; never raises."""
     ends, pause = time.monotonic() + seconds, threading.Event()
     while (left := ends - time.monotonic()) > 0:
-        if _answers(endpoint, min(left, _TRY_SECONDS), trust):
+        if _responds(endpoint, min(left, _TRY_SECONDS), trust):
             return True
-        pause.wait(_PAUSE)
+        pause.wait(_POLL_SECONDS)
     return False
 
 
@@ -35,19 +35,19 @@ def probe_proxy(
 
     None: nothing answers, or what answers is neither.
     """
-    said = _status(endpoint, _PROXY, timeout, trust)
-    return said == HTTPStatus.OK if said in _PROXY_ANSWERS else None
+    said = _get_status(endpoint, _PROXY_PATH, timeout, trust)
+    return said == HTTPStatus.OK if said in _PROXY_STATUSES else None
 
 
-def _answers(endpoint: str, seconds: float, trust: Trust | None) -> bool:
+def _responds(endpoint: str, seconds: float, trust: Trust | None) -> bool:
     """A member that holds its port already answers as soon as it serves its peers."""
-    return _status(endpoint, _QUESTION, seconds, trust) is not None
+    return _get_status(endpoint, _MEMBERS_PATH, seconds, trust) is not None
 
 
-def _status(
+def _get_status(
     endpoint: str, path: str, seconds: float, trust: Trust | None
 ) -> int | None:
     try:
-        return get(endpoint, path, seconds, trust).status
+        return http_get(endpoint, path, seconds, trust).status
     except (OSError, ValueError):
         return None

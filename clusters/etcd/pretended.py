@@ -15,20 +15,22 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote, say
 
 # What a world says that pretends to be away.
-_SILENT = frozenset({"engine_unreachable", "store_unreachable", "members_unavailable"})
-_ANSWER_SECONDS = 60.0
+_UNAVAILABLE_CODES = frozenset(
+    {"engine_unreachable", "store_unreachable", "members_unavailable"}
+)
+_TIMEOUT_SECONDS = 60.0
 
 
-def ask(socket_path: str, verb: str, *args: Any) -> Any:
+def call_fake(socket_path: str, verb: str, *args: Any) -> Any:
     """What the world answers; BackendError when it says no."""
-    with closing(answers(socket_path, verb, _ANSWER_SECONDS, *args)) as lines:
+    with closing(stream_responses(socket_path, verb, _TIMEOUT_SECONDS, *args)) as lines:
         answer = next(lines)
     if answer is None:
-        raise _unreachable("no answer")
+        raise _unreachable_error("no answer")
     return answer["ok"]
 
 
-def answers(
+def stream_responses(
     socket_path: str, verb: str, patience: float, *args: Any
 ) -> Generator[dict[str, Any] | None, None, None]:
     """Each line that comes back, and None after each `patience` without one."""
@@ -37,7 +39,7 @@ def answers(
             wire.connect(socket_path)
             wire.sendall(json.dumps({"verb": verb, "args": args}).encode() + b"\n")
         except OSError as error:
-            raise _unreachable(error.strerror or str(error)) from error
+            raise _unreachable_error(error.strerror or str(error)) from error
         wire.settimeout(patience)
         rest = b""
         while True:
@@ -47,23 +49,23 @@ def answers(
                 yield None
                 continue
             except OSError as error:
-                raise _unreachable(error.strerror or str(error)) from error
+                raise _unreachable_error(error.strerror or str(error)) from error
             if not part:
-                raise _unreachable("it hung up")
+                raise _unreachable_error("it hung up")
             *lines, rest = (rest + part).split(b"\n")
             for line in lines:
-                yield _checked(json.loads(line))
+                yield _raise_for_error(json.loads(line))
 
 
-def _checked(answer: dict[str, Any]) -> dict[str, Any]:
+def _raise_for_error(answer: dict[str, Any]) -> dict[str, Any]:
     if "no" not in answer:
         return answer
-    if answer["code"] in _SILENT:
-        raise _unreachable(answer["no"], answer["code"])
+    if answer["code"] in _UNAVAILABLE_CODES:
+        raise _unreachable_error(answer["no"], answer["code"])
     raise BackendError(quote(answer["no"]), code=answer["code"])
 
 
-def _unreachable(why: str, code: str = "engine_unreachable") -> Unavailable:
+def _unreachable_error(why: str, code: str = "engine_unreachable") -> Unavailable:
     return Unavailable(
         say("The fake engine does not answer: {why}.", why=quote(why)),
         code=code,

@@ -9,25 +9,25 @@ from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.text import quote, say
-from clusters.etcd.blobs import SNAPSHOT, blob_of
-from clusters.etcd.client import knock
-from clusters.etcd.logins import refusal
+from clusters.etcd.blobs import SNAPSHOT_METHOD, extract_blob
+from clusters.etcd.client import serializable_read
+from clusters.etcd.logins import translate_auth_error
 
 # A member that sends nothing for so long will send nothing more. etcd also goes on with
 # a copy of which it cannot read the rest, so the clock is one of bytes.
-SILENT_SECONDS = 30.0
-_LOOK_SECONDS = 0.25
+STALL_SECONDS = 30.0
+_POLL_SECONDS = 0.25
 # Of a large database the hash takes a second, and so does the count of its keys.
 _CALL_SECONDS = 30.0
 _WRITE_SECONDS = 5.0
 # The member is behind, or somebody has compacted just now: one asks again.
-_MOVED = ("future revision", "has been compacted")
+_REVISION_MOVED_MESSAGES = ("future revision", "has been compacted")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Hashed:
+class KeyspaceHash:
     """Two members hold the same if these are the same at one revision.
 
     A compaction changes the hash: only those with one `compact_revision` compare.
@@ -43,7 +43,7 @@ class Snapshots(Protocol):
     BackendError when it refuses; Unavailable when it does not answer, or no more.
     """
 
-    def hashed(self, revision: int) -> Hashed: ...
+    def hashed(self, revision: int) -> KeyspaceHash: ...
 
     def keys(self, revision: int) -> int:
         """How many there are; the member is asked alone, so it needs no quorum."""
@@ -61,17 +61,17 @@ class EtcdSnapshots:
     def __init__(
         self,
         endpoint: str,
-        login: Login | None = None,
+        login: EtcdLogin | None = None,
         trust: Trust | None = None,
         *,
-        silent_seconds: float = SILENT_SECONDS,
+        silent_seconds: float = STALL_SECONDS,
     ) -> None:
         self._endpoint = endpoint
         self._login = login
         self._trust = trust
         self._stall_seconds = silent_seconds
 
-    def hashed(self, revision: int) -> Hashed:
+    def hashed(self, revision: int) -> KeyspaceHash:
         try:
             answer = self._hash(revision)
         except Unavailable as error:
@@ -82,7 +82,9 @@ class EtcdSnapshots:
             answer = self._hash(0)
             if answer.header.revision != revision:
                 raise
-        return Hashed(hash_kv=answer.hash, compact_revision=answer.compact_revision)
+        return KeyspaceHash(
+            hash_kv=answer.hash, compact_revision=answer.compact_revision
+        )
 
     def _hash(self, revision: int) -> Any:
         from clusters.etcd.compat import etcdrpc
@@ -107,9 +109,11 @@ class EtcdSnapshots:
     def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:
         with self._client() as client:
             if self._login is not None:  # a stream is refused too late to ask again
-                knock(client, _CALL_SECONDS)
-            call = client.entered.unary_stream(SNAPSHOT)(b"")  # it asks for nothing
-            clock = _Clock(call, stop, self._stall_seconds)
+                serializable_read(client, _CALL_SECONDS)
+            call = client.entered.unary_stream(SNAPSHOT_METHOD)(
+                b""
+            )  # it asks for nothing
+            clock = _StallWatchdog(call, stop, self._stall_seconds)
             with clock.running():
                 yield from clock.blobs()
 
@@ -129,7 +133,7 @@ class EtcdSnapshots:
 
     def _translate_error(self, error: Any) -> BackendError:
         words = str(error.details() or error.code().name.lower())
-        if shut := refusal(words, self._login):
+        if shut := translate_auth_error(words, self._login):
             return shut
         name = self._endpoint
         if error.code().name == "CANCELLED":
@@ -139,12 +143,12 @@ class EtcdSnapshots:
             text = say("{name} stopped responding.", name=name)
             return Unavailable(text, code="member_down")
         text = say("etcd refused: {why}", why=quote(words))
-        if any(known in words for known in _MOVED):
+        if any(known in words for known in _REVISION_MOVED_MESSAGES):
             return Unavailable(text, code="revision_moved")
         return BackendError(text, code="snapshot_refused")
 
 
-def takes_writes(endpoint: str, login: Login | None = None) -> bool:
+def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
     """Whether a member stores something new: a lease, which changes no revision.
 
     etcd 3.4 and 3.5 also start on data that was restored only in part, and then answer
@@ -160,7 +164,7 @@ def takes_writes(endpoint: str, login: Login | None = None) -> bool:
         request = etcdrpc.LeaseGrantRequest(TTL=1)
         client.leasestub.LeaseGrant(request, timeout=_WRITE_SECONDS)
     except grpc.RpcError as error:
-        if shut := refusal(str(error.details() or ""), login):
+        if shut := translate_auth_error(str(error.details() or ""), login):
             raise shut from error
         return False
     finally:
@@ -168,7 +172,7 @@ def takes_writes(endpoint: str, login: Login | None = None) -> bool:
     return True
 
 
-class _Clock:
+class _StallWatchdog:
     """Ends a call from which no byte comes, or that is not wanted any more.
 
     It only runs while the member is waited for: a slow disk is not the member's fault.
@@ -183,7 +187,7 @@ class _Clock:
 
     def blobs(self) -> Iterator[bytes]:
         for message in self._call:
-            if blob := blob_of(message):
+            if blob := extract_blob(message):
                 self._waiting_since = None
                 yield blob
                 self._waiting_since = time.monotonic()
@@ -200,7 +204,7 @@ class _Clock:
             watcher.join()
 
     def _watch(self) -> None:
-        while not self._finished.wait(_LOOK_SECONDS):
+        while not self._finished.wait(_POLL_SECONDS):
             since = self._waiting_since
             is_silent = since is not None and time.monotonic() - since > self._timeout
             if is_silent or self._stop():

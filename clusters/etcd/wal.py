@@ -23,7 +23,7 @@ _HEADER_BYTES = 8
 _SECTOR_BYTES = 512
 _MAX_RECORD_BYTES = 256 * 1024**2
 _VARINT, _BYTES = 0, 2
-_MORE = 0x80
+_HIGH_BIT = 0x80
 
 
 class DamagedLogError(Exception):
@@ -64,7 +64,9 @@ def commit_all(name: str, segment: IO[bytes]) -> None:
     )
     record = _encode(_STATE, google_crc32c.extend(tail.crc, state), state)
     padding = -len(record) % _HEADER_BYTES
-    header = len(record).to_bytes(7, "little") + bytes([padding and _MORE | padding])
+    header = len(record).to_bytes(7, "little") + bytes(
+        [padding and _HIGH_BIT | padding]
+    )
     segment.seek(tail.offset)
     segment.write(header + record + bytes(padding))
     segment.truncate()
@@ -147,8 +149,8 @@ def _read_varint(message: bytes, at: int) -> tuple[int, int]:
     value = 0
     for shift in range(0, 70, 7):
         byte, at = message[at], at + 1
-        value |= (byte & ~_MORE) << shift
-        if byte < _MORE:
+        value |= (byte & ~_HIGH_BIT) << shift
+        if byte < _HIGH_BIT:
             return value, at
     raise DamagedLogError
 
@@ -164,5 +166,5 @@ def _encode(*fields: int | bytes) -> bytes:
 
 
 def _varint(value: int) -> bytes:
-    rest, low = divmod(value, _MORE)
-    return bytes([low | _MORE]) + _varint(rest) if rest else bytes([low])
+    rest, low = divmod(value, _HIGH_BIT)
+    return bytes([low | _HIGH_BIT]) + _varint(rest) if rest else bytes([low])

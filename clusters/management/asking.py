@@ -30,10 +30,10 @@ from clusters.core.text import say
 from clusters.management.tables import shorten
 from clusters.queries.texts import translate
 
-LONGEST_LIST = 1000
+MAX_LIMIT = 1000
 
 
-class Exit(IntEnum):
+class ExitCode(IntEnum):
     """How a command ended, for scripts."""
 
     DONE = 0
@@ -45,7 +45,7 @@ class Exit(IntEnum):
     INTERRUPTED = 130
 
 
-class HelpText(DjangoHelpFormatter):
+class ExampleHelpFormatter(DjangoHelpFormatter):
     """Wraps sentences, but not the indented lines: those are there to be copied."""
 
     def _fill_text(self, text: str, width: int, indent: str) -> str:
@@ -79,7 +79,7 @@ class PanelCommand(BaseCommand):
         "--force-color",
     }
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         """The work of a command."""
         raise NotImplementedError
 
@@ -88,7 +88,7 @@ class PanelCommand(BaseCommand):
     ) -> CommandParser:
         """Django's `--version` gives way to the version of etcd."""
         kwargs.setdefault("conflict_handler", "resolve")
-        kwargs.setdefault("formatter_class", HelpText)
+        kwargs.setdefault("formatter_class", ExampleHelpFormatter)
         with translation.override(_language()):
             self.help = _(self.help)
             parser = super().create_parser(prog_name, subcommand, **kwargs)
@@ -120,9 +120,9 @@ class PanelCommand(BaseCommand):
         except (OperationalError, ProgrammingError) as error:
             self.print_error(_("Cannot use the panel's database: %s") % error)
             self.print_error(_("Start the panel once to set up its database."))
-            code = Exit.FAILED
+            code = ExitCode.FAILED
         except KeyboardInterrupt:
-            code = Exit.INTERRUPTED
+            code = ExitCode.INTERRUPTED
         if code:
             sys.exit(code)
 
@@ -147,16 +147,20 @@ class PanelCommand(BaseCommand):
             json.dumps(answer, cls=DjangoJSONEncoder, ensure_ascii=False, indent=indent)
         )
 
-    def report_error(self, given: Namespace, refusal: PanelError) -> Exit:
+    def report_error(self, given: Namespace, refusal: PanelError) -> ExitCode:
         if given.json:
-            self.print_json(_as_json(refusal))
+            self.print_json(_error_json(refusal))
         else:
-            for line in _lines(refusal):
+            for line in _error_lines(refusal):
                 self.print_error(line)
-        return Exit.CONFLICT if isinstance(refusal, ConflictError) else Exit.BAD_INPUT
+        return (
+            ExitCode.CONFLICT
+            if isinstance(refusal, ConflictError)
+            else ExitCode.BAD_INPUT
+        )
 
 
-def one_of(names: Iterable[str]) -> str:
+def choices_help(names: Iterable[str]) -> str:
     """The help of an option that takes one of these words, and has a default."""
     return _("%(names)s (default %%(default)s)") % {"names": ", ".join(names)}
 
@@ -172,10 +176,10 @@ def add_limit(parser: CommandParser) -> None:
     )
 
 
-def refuse_limit(limit: int) -> None:
+def validate_limit(limit: int) -> None:
     """SpecError unless a list of so many rows is sensible."""
-    if not 1 <= limit <= LONGEST_LIST:
-        text = say("Choose from 1 to {most}.", most=LONGEST_LIST)
+    if not 1 <= limit <= MAX_LIMIT:
+        text = say("Choose from 1 to {most}.", most=MAX_LIMIT)
         raise SpecError([Problem(field="limit", code="limit_invalid", text=text)])
 
 
@@ -191,7 +195,7 @@ def _language() -> str:
         return "en"
 
 
-def _lines(refusal: PanelError) -> Iterator[str]:
+def _error_lines(refusal: PanelError) -> Iterator[str]:
     if not isinstance(refusal, SpecError):
         field = "name: " if isinstance(refusal, NotFoundError) else ""
         yield field + translate(refusal.text)
@@ -204,7 +208,7 @@ def _lines(refusal: PanelError) -> Iterator[str]:
             yield "  " + _("To accept it: --accept %s") % problem.code
 
 
-def _as_json(refusal: PanelError) -> dict[str, Any]:
+def _error_json(refusal: PanelError) -> dict[str, Any]:
     """In the words of the REST interface."""
     errors: dict[str, list[dict[str, Any]]] = {}
     for problem in refusal.problems if isinstance(refusal, SpecError) else ():

@@ -9,13 +9,13 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext, pgettext
 
 from clusters import queries
-from clusters.management.asking import Exit
-from clusters.management.tables import member_table, table
-from clusters.management.waiting import StartingCommand
+from clusters.management.asking import ExitCode
+from clusters.management.tables import format_table, member_table
+from clusters.management.waiting import OperationStartCommand
 from clusters.queries import OperationProgress, PlanPreview
 
 
-class BuildingCommand(StartingCommand):
+class ProvisioningCommand(OperationStartCommand):
     """Asks for a cluster; shows its plan, or its progress, or both."""
 
     def print_success(self, progress: OperationProgress) -> None:
@@ -34,13 +34,13 @@ class BuildingCommand(StartingCommand):
             "members": [asdict(member) for member in page.members],
         }
 
-    def show_plan(self, given: Namespace, preview: PlanPreview) -> Exit:
+    def show_plan(self, given: Namespace, preview: PlanPreview) -> ExitCode:
         if given.json:
             self.print_json(plan_json(preview))
-            return Exit.DONE
-        for line in _lines(preview):
+            return ExitCode.DONE
+        for line in _plan_lines(preview):
             self.print_line(line)
-        return Exit.DONE
+        return ExitCode.DONE
 
 
 def plan_json(preview: PlanPreview) -> dict[str, Any]:
@@ -49,20 +49,20 @@ def plan_json(preview: PlanPreview) -> dict[str, Any]:
     return whole
 
 
-def _lines(preview: PlanPreview) -> Iterator[str]:
-    yield _size(preview)
+def _plan_lines(preview: PlanPreview) -> Iterator[str]:
+    yield _size_line(preview)
     yield _("Token %s") % preview.token
     yield _("Cluster ID %s") % (
         preview.cluster_id or _("(computed once its token exists)")
     )
-    yield from _meeting(preview)
+    yield from _discovery_lines(preview)
     for mark in preview.marks:
         yield f"{mark.code}: {mark.text}"
-    yield from _members(preview)
+    yield from _planned_member_table(preview)
     yield preview.text
 
 
-def _size(preview: PlanPreview) -> str:
+def _size_line(preview: PlanPreview) -> str:
     size, left = len(preview.members), preview.failures_survived
     known = {"name": preview.name, "size": size, "version": preview.version}
     if size > 1:
@@ -80,7 +80,7 @@ def _size(preview: PlanPreview) -> str:
     return f"{preview.name}: {one % known}{pgettext('sentence', ', ')}{none}"
 
 
-def _meeting(preview: PlanPreview) -> Iterator[str]:
+def _discovery_lines(preview: PlanPreview) -> Iterator[str]:
     """Where the members find one another, when not by their list."""
     if not preview.meeting_place:
         return
@@ -91,9 +91,9 @@ def _meeting(preview: PlanPreview) -> Iterator[str]:
     yield from preview.zone_lines
 
 
-def _members(preview: PlanPreview) -> list[str]:
+def _planned_member_table(preview: PlanPreview) -> list[str]:
     headings = (_("NAME"), _("ID"), _("HOST"), _("ENDPOINT"), _("PEER URLS"))
     rows = [
         (m.name, m.id or "-", m.host, m.endpoint, m.peer_url) for m in preview.members
     ]
-    return table([headings, *rows])
+    return format_table([headings, *rows])

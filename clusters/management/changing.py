@@ -9,28 +9,32 @@ from typing import Any, ClassVar
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.actions.declared import ActionCall, ActionPlan
-from clusters.core.ledger import Reserve
+from clusters.core.ledger import QuorumState
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.request_fields import CONTAINER_FIELDS, FieldKind
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.building import BuildingCommand
-from clusters.management.consent import add_accept, may_ask, with_consent
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.building import ProvisioningCommand
+from clusters.management.consent import (
+    add_accept,
+    is_interactive,
+    with_accepted_warnings,
+)
 from clusters.management.requests import (
     add_argument,
-    labels_from,
-    options_from,
+    parse_label_pairs,
+    parse_option_pairs,
     rewrite_etcd_flags,
 )
-from clusters.management.tables import table
-from clusters.models.operation import Kind, Via
+from clusters.management.tables import format_table
+from clusters.models.operation import OperationKind, Via
 from clusters.queries import MemberChange, Replacement
 from clusters.queries.texts import translate
 
 
-class ActionCommand(BuildingCommand):
+class ActionCommand(ProvisioningCommand):
     """Submits a cluster action; with `--dry-run` it only prints the plan."""
 
     action: ClassVar[ClusterAction]
@@ -69,7 +73,7 @@ class ActionCommand(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         action = self.action
         call = ActionCall(
             action=action,
@@ -83,18 +87,18 @@ class ActionCommand(BuildingCommand):
             return show_change(self, given, plan)
         confirm = getattr(given, "confirm", "")
         typed = "" if confirm else self._typed(given, plan)
-        operation = with_consent(
+        operation = with_accepted_warnings(
             self,
             given,
             lambda codes: call.submit(
-                Asker(user=None, via=Via.COMMAND),
+                Actor(user=None, via=Via.COMMAND),
                 accept=codes,
                 confirm=confirm or typed,
                 previewed=plan.fingerprint if typed else "",
                 generation=plan.generation,
             ),
             _("Replace it anyway? [y/N] ")
-            if action.kind == Kind.REPLACE
+            if action.kind == OperationKind.REPLACE
             else _("Do it anyway? [y/N] "),
         )
         return self.report_operation(given, operation)
@@ -103,7 +107,7 @@ class ActionCommand(BuildingCommand):
         """Prompt for the name that confirms the plan, if a user can answer."""
         name = plan.word if isinstance(plan, MemberChange) else ""
         is_refused = any(not problem.can_accept for problem in plan.problems)
-        if not name or is_refused or given.json or not may_ask(self):
+        if not name or is_refused or given.json or not is_interactive(self):
             return ""
         for line in change_lines(plan):
             self.print_line(line)
@@ -155,12 +159,12 @@ def _add_settings(parser: CommandParser) -> None:
 
 def _settings(given: Namespace) -> dict[str, Any]:
     """Return the options and container settings given; an empty value unsets one."""
-    options = options_from([*given.option, *given.flags])
+    options = parse_option_pairs([*given.option, *given.flags])
     named = {name: getattr(given, name) for name in ("image", "memory", "cpus")}
     container: dict[str, Any] = {
         name: value or None for name, value in named.items() if value is not None
     }
-    if labels := labels_from(given.label):
+    if labels := parse_label_pairs(given.label):
         container["labels"] = {name: value or None for name, value in labels.items()}
     return {
         "options": {name: None if v == "" else v for name, v in options.items()},
@@ -170,14 +174,14 @@ def _settings(given: Namespace) -> dict[str, Any]:
 
 def show_change(
     command: PanelCommand, given: Namespace, found: MemberChange | Replacement
-) -> Exit:
+) -> ExitCode:
     if given.json:
         command.print_json(_as_json(found))
     else:
         for line in change_lines(found):
             command.print_line(line)
     is_refused = any(not problem.can_accept for problem in found.problems)
-    return Exit.BAD_INPUT if is_refused else Exit.DONE
+    return ExitCode.BAD_INPUT if is_refused else ExitCode.DONE
 
 
 def _as_json(found: MemberChange | Replacement) -> dict[str, Any]:
@@ -200,10 +204,12 @@ def change_lines(found: MemberChange | Replacement) -> Iterator[str]:
         (_("meanwhile"), ledger.during),
         (_("afterwards"), ledger.after),
     )
-    yield from table([headings, *(_row(when, then) for when, then in moments)])
+    yield from format_table(
+        [headings, *(_tolerance_row(when, then) for when, then in moments)]
+    )
     if isinstance(found, MemberChange) and found.way:
         rows = ((each.version, each.reason, each.back) for each in found.way)
-        yield from table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
+        yield from format_table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
     if isinstance(found, MemberChange):
         yield from (f"{each.name}: {each.old} -> {each.new}" for each in found.settings)
     for problem in found.problems:
@@ -212,7 +218,7 @@ def change_lines(found: MemberChange | Replacement) -> Iterator[str]:
         yield found.text
 
 
-def _row(when: str, then: Reserve) -> tuple[str, ...]:
+def _tolerance_row(when: str, then: QuorumState) -> tuple[str, ...]:
     survives = str(then.survives) if then.has_quorum else _("no quorum")
     numbers = str(then.voters), str(then.needed), survives, str(then.on_one_host)
     return when, *numbers

@@ -9,7 +9,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.core.errors import SpecError
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.queries.texts import translate
 
 Result = TypeVar("Result")
@@ -25,7 +25,7 @@ def add_accept(parser: CommandParser) -> None:
     )
 
 
-def with_consent(
+def with_accepted_warnings(
     command: PanelCommand,
     given: Namespace,
     create: Callable[[tuple[str, ...]], Result],
@@ -42,16 +42,16 @@ def with_consent(
             return create(accepted)
         except SpecError as refusal:
             is_warned = all(problem.can_accept for problem in refusal.problems)
-            if given.json or not is_warned or not may_ask(command):
+            if given.json or not is_warned or not is_interactive(command):
                 raise
             for problem in refusal.problems:
                 command.print_error(f"{problem.field}: {translate(problem.text)}")
-            if not _agrees(command, question or _("Create it anyway? [y/N] ")):
-                sys.exit(Exit.BAD_INPUT)
+            if not _prompt_yes_no(command, question or _("Create it anyway? [y/N] ")):
+                sys.exit(ExitCode.BAD_INPUT)
             accepted += tuple(problem.code for problem in refusal.problems)
 
 
-def typed(
+def read_confirmation(
     command: PanelCommand,
     given: Namespace,
     name: str,
@@ -70,12 +70,12 @@ def typed(
     return sys.stdin.readline().strip()
 
 
-def may_ask(command: PanelCommand) -> bool:
+def is_interactive(command: PanelCommand) -> bool:
     """Whether a person is there to answer."""
     return sys.stdin.isatty() and not command.invoked_as.startswith("manage.py")
 
 
-def _agrees(command: PanelCommand, question: str) -> bool:
+def _prompt_yes_no(command: PanelCommand, question: str) -> bool:
     command.stdout.write(question, ending="")
     command.stdout.flush()
     return sys.stdin.readline().strip().lower() in {"y", "yes"}

@@ -11,10 +11,10 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 
 STANDARD_INPUT = "-"
-_PIECE_BYTES = 1 << 20
+_CHUNK_BYTES = 1 << 20
 
 
-def text_of(path: str, *, field: str) -> str:
+def read_text_file(path: str, *, field: str) -> str:
     """The text of a file in UTF-8; SpecError at the field that named it."""
     if path == STANDARD_INPUT:
         return sys.stdin.read()
@@ -24,7 +24,7 @@ def text_of(path: str, *, field: str) -> str:
         raise _unreadable(path, field, error) from error
 
 
-def bytes_of(path: str, *, field: str, most: int) -> bytes:
+def read_file_head(path: str, *, field: str, most: int) -> bytes:
     """The beginning of a file as it lies there, whatever letters it is written in."""
     try:
         if path == STANDARD_INPUT:
@@ -37,19 +37,19 @@ def bytes_of(path: str, *, field: str, most: int) -> bytes:
         raise _unreadable(path, field, error) from error
 
 
-def pieces_of(path: str, *, field: str) -> Iterator[bytes]:
+def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
     """A file of any size, piece by piece."""
     try:
         if path == STANDARD_INPUT:
-            yield from iter(partial(sys.stdin.buffer.read, _PIECE_BYTES), b"")
+            yield from iter(partial(sys.stdin.buffer.read, _CHUNK_BYTES), b"")
             return
         with Path(path).open("rb") as file:
-            yield from iter(partial(file.read, _PIECE_BYTES), b"")
+            yield from iter(partial(file.read, _CHUNK_BYTES), b"")
     except OSError as error:
         raise _unreadable(path, field, error) from error
 
 
-def beside(path: str, name: str) -> str:
+def find_sibling(path: str, name: str) -> str:
     """The file of that name in the same folder; empty when none can be read there."""
     found = Path(path).parent / name
     is_there = path != STANDARD_INPUT and os.access(found, os.R_OK) and found.is_file()

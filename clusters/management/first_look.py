@@ -5,7 +5,7 @@ import time
 
 from clusters import queries
 
-LONGEST_SECONDS = 10.0
+TIMEOUT_SECONDS = 10.0
 _POLL_SECONDS = 0.1
 
 
@@ -15,7 +15,7 @@ def await_host_checks() -> None:
     Without it, what is created in the first second after a start would find no host, or
     would take processes where containers are about to be found.
     """
-    give_up = time.monotonic() + LONGEST_SECONDS
+    give_up = time.monotonic() + TIMEOUT_SECONDS
     pause = threading.Event()
     while any(host.usable is None for host in queries.host_list()):
         if time.monotonic() >= give_up:

@@ -9,15 +9,15 @@ from typing import Any, Protocol
 from django.utils.translation import gettext as _
 
 from clusters import queries
-from clusters.models.operation import State
+from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
 
 POLL_SECONDS = 0.2
-UNTAKEN_SECONDS = 10.0
-SILENT_SECONDS = 60.0
+QUEUED_WARNING_SECONDS = 10.0
+STALL_WARNING_SECONDS = 60.0
 
 
-class Screen(Protocol):
+class ProgressDisplay(Protocol):
     """Where progress is shown."""
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
@@ -30,7 +30,7 @@ class Screen(Protocol):
         """Nothing follows."""
 
 
-class Unseen:
+class NullDisplay:
     """Shows nothing; for programs."""
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
@@ -44,7 +44,7 @@ class Unseen:
 
 
 @dataclass
-class Silence:
+class StallDetector:
     """For how long nothing has moved; it is told once."""
 
     since: float = field(default_factory=time.monotonic)
@@ -57,8 +57,12 @@ class Silence:
         if moved != self.last_state:
             self.since, self.last_state, self.reported = time.monotonic(), moved, False
         lasted = time.monotonic() - self.since
-        untaken = progress.state == State.QUEUED and progress.started_at is None
-        if self.reported or lasted < (UNTAKEN_SECONDS if untaken else SILENT_SECONDS):
+        untaken = (
+            progress.state == OperationState.QUEUED and progress.started_at is None
+        )
+        if self.reported or lasted < (
+            QUEUED_WARNING_SECONDS if untaken else STALL_WARNING_SECONDS
+        ):
             return ""
         self.reported = True
         if untaken:
@@ -66,14 +70,14 @@ class Silence:
         return _("No progress for %d s. Is the panel running?") % lasted
 
 
-def follow(
-    operation_id: uuid.UUID, screen: Screen, timeout: float
+def follow_operation(
+    operation_id: uuid.UUID, screen: ProgressDisplay, timeout: float
 ) -> OperationProgress | None:
     """The operation at its end, or as it was paused; None when time was up. It goes on
     all the same."""
     deadline = time.monotonic() + timeout
     pause = threading.Event()
-    silence = Silence()
+    silence = StallDetector()
     shown = 0
     try:
         while True:

@@ -8,14 +8,14 @@ from django.utils.translation import gettext as _
 from clusters.core.errors import Problem, SpecError
 from clusters.core.health import ClusterState
 from clusters.core.text import say
-from clusters.management.tables import table
-from clusters.models.operation import State
+from clusters.management.tables import format_table
+from clusters.models.operation import OperationState
 from clusters.queries import ClusterRow, HostView
 from clusters.queries.operations import OperationRow
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 SHORT_ID = 8
-WELL = (ClusterState.HEALTHY, ClusterState.CREATING, ClusterState.DELETING)
+OK_STATES = (ClusterState.HEALTHY, ClusterState.CREATING, ClusterState.DELETING)
 _WORST_FIRST = (
     ClusterState.NO_QUORUM,
     ClusterState.UNREACHABLE,
@@ -40,14 +40,14 @@ def worst_first(clusters: Iterable[ClusterRow]) -> list[ClusterRow]:
 
 def cluster_table(clusters: Sequence[ClusterRow]) -> list[str]:
     headings = (_("NAME"), _("STATE"), _("MEMBERS"), _("PROBLEM"))
-    return table([headings, *map(_cluster, clusters)])
+    return format_table([headings, *map(_cluster_row, clusters)])
 
 
-def _cluster(cluster: ClusterRow) -> tuple[str, ...]:
+def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:
     serving = "?" if cluster.serving is None else cluster.serving
     return (
         cluster.name,
-        word(cluster.verdict.state),
+        translate_code(cluster.verdict.state),
         f"{serving}/{cluster.size}",
         " ".join([_problem(cluster), *(w.what for w in cluster.warnings)]).strip(),
     )
@@ -56,7 +56,7 @@ def _cluster(cluster: ClusterRow) -> tuple[str, ...]:
 def _problem(cluster: ClusterRow) -> str:
     """The cause; not the count of members again, which stands beside it."""
     verdict = cluster.verdict
-    if verdict.state in WELL:
+    if verdict.state in OK_STATES:
         return ""
     return verdict.what if verdict.code else verdict.why or verdict.what
 
@@ -70,16 +70,16 @@ def host_table(hosts: Sequence[HostView]) -> list[str]:
         _("NEWEST ETCD"),
         _("FREE DISK"),
     )
-    return table([headings, *map(_host, hosts)])
+    return format_table([headings, *map(_host_row, hosts)])
 
 
-def _host(host: HostView) -> tuple[str, ...]:
+def _host_row(host: HostView) -> tuple[str, ...]:
     status = {None: "unknown", True: "usable", False: "unusable"}[host.usable]
     free = "-" if host.disk_free is None else filesizeformat(host.disk_free)
     return (
         host.name,
-        word(host.kind),
-        word(status),
+        translate_code(host.kind),
+        translate_code(status),
         str(host.members),
         host.default_version if host.usable else "-",
         free.replace("\xa0", " "),
@@ -95,22 +95,22 @@ def operation_table(operations: Sequence[OperationRow]) -> list[str]:
         _("STATE"),
         _("REASON"),
     )
-    return table([headings, *map(_operation, operations)])
+    return format_table([headings, *map(_operation_row, operations)])
 
 
-def _operation(operation: OperationRow) -> tuple[str, ...]:
-    has_failed = operation.is_over and operation.state != State.SUCCEEDED
+def _operation_row(operation: OperationRow) -> tuple[str, ...]:
+    has_failed = operation.is_over and operation.state != OperationState.SUCCEEDED
     return (
         operation.id[:SHORT_ID],
         f"{operation.created_at:%Y-%m-%d %H:%M}",
-        word(operation.kind),
+        translate_code(operation.kind),
         operation.cluster,
-        word(operation.condition),
+        translate_code(operation.condition),
         operation.explanation if has_failed else "",
     )
 
 
-def refuse_unknown_states(given: Iterable[str], known: Iterable[str]) -> None:
+def validate_states(given: Iterable[str], known: Iterable[str]) -> None:
     """SpecError that lists the states there are."""
     names = list(known)
     if not set(given) <= set(names):

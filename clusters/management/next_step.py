@@ -4,21 +4,21 @@ from collections.abc import Iterator, Mapping
 
 from django.utils.translation import gettext as _
 
-from clusters.core.act import Offer
+from clusters.core.act import ActionKind
 from clusters.queries import ClusterPage
 
 COMMANDS: Mapping[str, str] = {
-    Offer.RESUME: "change-cluster {name} --repair on",
-    Offer.RETRY: "retry-operation {act.operation}",
-    Offer.ACCEPT: "accept-cluster-id {name}",
-    Offer.DELETE: "delete-cluster {name}",
-    Offer.REPLACE: "replace-member {name} {act.member}",
-    Offer.RECOVER: "recover-cluster {name}",
-    Offer.START: "start-member {name} {act.member}",
-    Offer.FREE_SPACE: "free-space {name}",
-    Offer.CLEAR_ALARMS: "clear-alarms {name}",
-    Offer.RAISE_QUOTA: "set-options {name} quota_backend_bytes={act.quota}",
-    Offer.HOSTS: "list-hosts",
+    ActionKind.RESUME: "change-cluster {name} --repair on",
+    ActionKind.RETRY: "retry-operation {act.operation}",
+    ActionKind.ACCEPT: "accept-cluster-id {name}",
+    ActionKind.DELETE: "delete-cluster {name}",
+    ActionKind.REPLACE: "replace-member {name} {act.member}",
+    ActionKind.RECOVER: "recover-cluster {name}",
+    ActionKind.START: "start-member {name} {act.member}",
+    ActionKind.FREE_SPACE: "free-space {name}",
+    ActionKind.CLEAR_ALARMS: "clear-alarms {name}",
+    ActionKind.RAISE_QUOTA: "set-options {name} quota_backend_bytes={act.quota}",
+    ActionKind.HOSTS: "list-hosts",
 }
 
 

@@ -8,15 +8,15 @@ from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters import queries
-from clusters.management.stores import usable_word
-from clusters.management.tables import table
-from clusters.queries import PlaceRow
+from clusters.management.stores import usable_label
+from clusters.management.tables import format_table
+from clusters.queries import DestinationRow
 
-LONGEST_SECONDS = 60.0
+SYNC_TIMEOUT_SECONDS = 60.0
 _POLL_SECONDS = 0.2
 
 
-def place_table(places: Sequence[PlaceRow]) -> list[str]:
+def destination_table(places: Sequence[DestinationRow]) -> list[str]:
     headings = (
         _("NAME"),
         _("STATUS"),
@@ -26,13 +26,13 @@ def place_table(places: Sequence[PlaceRow]) -> list[str]:
         _("ENCRYPTED"),
         _("ADDRESS"),
     )
-    return table([headings, *map(_place, places)])
+    return format_table([headings, *map(_destination_row, places)])
 
 
-def _place(place: PlaceRow) -> tuple[str, ...]:
+def _destination_row(place: DestinationRow) -> tuple[str, ...]:
     return (
         place.name,
-        usable_word(usable=place.usable),
+        usable_label(usable=place.usable),
         str(place.copies),
         filesizeformat(place.size).replace("\xa0", " "),
         str(place.waiting),
@@ -41,7 +41,7 @@ def _place(place: PlaceRow) -> tuple[str, ...]:
     )
 
 
-def disk_warnings(places: Sequence[PlaceRow]) -> list[str]:
+def disk_warnings(places: Sequence[DestinationRow]) -> list[str]:
     words = _(
         "The destination is on the panel's own disk: one disk failure loses both "
         "snapshots and copies."
@@ -49,14 +49,16 @@ def disk_warnings(places: Sequence[PlaceRow]) -> list[str]:
     return [f"{place.name}: {words}" for place in places if place.on_panel_disk]
 
 
-def await_look(name: str) -> PlaceRow:
+def wait_for_sync(name: str) -> DestinationRow:
     """The place once a worker was there, or after a minute."""
-    before = queries.place_row(name).looked_at
-    waited_for(lambda: queries.place_row(name).looked_at != before, LONGEST_SECONDS)
-    return queries.place_row(name)
+    before = queries.destination_row(name).looked_at
+    wait_until(
+        lambda: queries.destination_row(name).looked_at != before, SYNC_TIMEOUT_SECONDS
+    )
+    return queries.destination_row(name)
 
 
-def waited_for(is_done: Callable[[], bool], seconds: float) -> bool:
+def wait_until(is_done: Callable[[], bool], seconds: float) -> bool:
     """Whether it came true in time."""
     give_up = time.monotonic() + seconds
     pause = threading.Event()

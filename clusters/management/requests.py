@@ -61,29 +61,29 @@ def add_argument(parser: ActionsContainer, row: RequestField) -> None:
     parser.add_argument(row.option, help=words.replace("%", "%%"), **given)
 
 
-def answers_from(given: Namespace, rows: Mapping[str, RequestField]) -> dict[str, Any]:
+def parse_fields(given: Namespace, rows: Mapping[str, RequestField]) -> dict[str, Any]:
     """What was said on the command line, by the names of the request."""
-    return {name: _answer(given, row) for name, row in rows.items()}
+    return {name: _field_value(given, row) for name, row in rows.items()}
 
 
-def _answer(given: Namespace, row: RequestField) -> Any:
+def _field_value(given: Namespace, row: RequestField) -> Any:
     value = getattr(given, row.option.lstrip("-").replace("-", "_"))
     if row.kind == FieldKind.ALIASES:
-        return _aliases(value)
+        return _parse_aliases(value)
     if row.kind == FieldKind.LABELS:
-        return labels_from(value)
+        return parse_label_pairs(value)
     return tuple(value) if row.kind in _REPEATED else value
 
 
-def request_from(given: Namespace) -> ClusterRequest:
+def parse_cluster_request(given: Namespace) -> ClusterRequest:
     return ClusterRequest(
-        **answers_from(given, CLUSTER_FIELDS),
-        options=options_from(given.option),
-        discovery=DiscoveryRequest(**answers_from(given, DISCOVERY_FIELDS)),
+        **parse_fields(given, CLUSTER_FIELDS),
+        options=parse_option_pairs(given.option),
+        discovery=DiscoveryRequest(**parse_fields(given, DISCOVERY_FIELDS)),
     )
 
 
-def _aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
+def _parse_aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
     """`etcd1=store`: a further name of a member."""
     names: dict[str, tuple[str, ...]] = {}
     for pair in pairs:
@@ -96,13 +96,13 @@ def _aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
     return names
 
 
-def labels_from(pairs: Sequence[str]) -> dict[str, str]:
+def parse_label_pairs(pairs: Sequence[str]) -> dict[str, str]:
     """`team=payments`: a label of the members' containers."""
     split = (pair.partition("=") for pair in pairs)
     return {name: value for name, _equals, value in split}
 
 
-def options_from(pairs: Sequence[str]) -> dict[str, str | int | bool]:
+def parse_option_pairs(pairs: Sequence[str]) -> dict[str, str | int | bool]:
     """`heartbeat-interval=100` as the desk wants it; it judges the value."""
     options = {}
     for pair in pairs:

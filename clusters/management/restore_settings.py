@@ -6,7 +6,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
 from clusters.core.restore_settings import RestoreSettings
-from clusters.management.requests import options_from
+from clusters.management.requests import parse_option_pairs
 
 
 def add_settings_arguments(parser: CommandParser) -> None:
@@ -41,8 +41,8 @@ def add_settings_arguments(parser: CommandParser) -> None:
     )
 
 
-def settings_from(given: Namespace) -> RestoreSettings:
-    options = options_from(given.option).items()
+def parse_restore_settings(given: Namespace) -> RestoreSettings:
+    options = parse_option_pairs(given.option).items()
     return RestoreSettings(
         version=given.version,
         size=given.size,

@@ -6,15 +6,15 @@ from typing import Protocol
 
 from django.utils import timezone
 
-from clusters.management.following import Screen
-from clusters.management.tables import cut
+from clusters.management.following import ProgressDisplay
+from clusters.management.tables import truncate
 from clusters.models.step import StepState
 from clusters.queries import EventLine, OperationProgress
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
-BAR = 24
-_BACK = "\r\x1b[K"
-_MARKS: Mapping[str, str] = {"info": "", "warn": "! ", "error": "x "}
+BAR_WIDTH = 24
+_CLEAR_LINE = "\r\x1b[K"
+_LEVEL_PREFIXES: Mapping[str, str] = {"info": "", "warn": "! ", "error": "x "}
 
 
 class Output(Protocol):
@@ -25,11 +25,11 @@ class Output(Protocol):
     def isatty(self) -> bool: ...
 
 
-def screen_for(output: Output) -> Screen:
-    return Redrawn(output) if output.isatty() else Lines(output)
+def select_display(output: Output) -> ProgressDisplay:
+    return BarDisplay(output) if output.isatty() else LineDisplay(output)
 
 
-class Lines:
+class LineDisplay:
     """Each line of the log as it comes, with how many steps were done by then."""
 
     def __init__(self, output: Output) -> None:
@@ -39,7 +39,9 @@ class Lines:
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         for line in lines:
             self.done += line.code == "step_done"
-            self.output.write(f"[{self.done}/{progress.steps_total}] {_written(line)}")
+            self.output.write(
+                f"[{self.done}/{progress.steps_total}] {_format_line(line)}"
+            )
         self.output.flush()
 
     def note(self, words: str) -> None:
@@ -50,7 +52,7 @@ class Lines:
         self.output.flush()
 
 
-class Redrawn:
+class BarDisplay:
     """A bar that is drawn anew; only lines that matter stand above it."""
 
     def __init__(self, output: Output) -> None:
@@ -59,46 +61,48 @@ class Redrawn:
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         for line in lines:
             if line.level != "info":
-                self.output.write(f"{_BACK}{_written(line)}")
+                self.output.write(f"{_CLEAR_LINE}{_format_line(line)}")
         room = shutil.get_terminal_size().columns - 1
-        self.output.write(_BACK + cut(bar(progress), room), ending="")
+        self.output.write(_CLEAR_LINE + truncate(format_bar(progress), room), ending="")
         self.output.flush()
 
     def note(self, words: str) -> None:
-        self.output.write(f"{_BACK}{words}")
+        self.output.write(f"{_CLEAR_LINE}{words}")
 
     def end(self) -> None:
-        self.output.write(_BACK, ending="")
+        self.output.write(_CLEAR_LINE, ending="")
         self.output.flush()
 
 
-def bar(progress: OperationProgress) -> str:
+def format_bar(progress: OperationProgress) -> str:
     """How far it is, what is being done, and for how long already."""
     done, total = progress.steps_done, progress.steps_total
-    filled = BAR * done // total if total else 0
-    drawn = "#" * filled + "-" * (BAR - filled)
+    filled = BAR_WIDTH * done // total if total else 0
+    drawn = "#" * filled + "-" * (BAR_WIDTH - filled)
     until = progress.finished_at or timezone.now()
     seconds = max((until - progress.created_at).total_seconds(), 0)
-    doing = _doing(progress) or word(progress.state)
+    doing = _running_steps(progress) or translate_code(progress.state)
     return f"[{drawn}] {done}/{total}  {doing}  {seconds:.0f} s"
 
 
-def _doing(progress: OperationProgress) -> str:
+def _running_steps(progress: OperationProgress) -> str:
     """The steps that run now: one kind with all its targets."""
     running: dict[str, list[str]] = {}
     for step in progress.steps:
         if step.state == StepState.RUNNING:
-            name = step.target + _counted(step.progress)
-            running.setdefault(word(step.kind).replace("_", " "), []).append(name)
+            name = step.target + _percentage(step.progress)
+            running.setdefault(translate_code(step.kind).replace("_", " "), []).append(
+                name
+            )
     return "; ".join(f"{kind} {', '.join(names)}" for kind, names in running.items())
 
 
-def _counted(progress: Mapping[str, object]) -> str:
+def _percentage(progress: Mapping[str, object]) -> str:
     current, total = progress.get("current"), progress.get("total")
     if isinstance(current, int) and isinstance(total, int) and total:
         return f" {100 * current // total}%"
     return ""
 
 
-def _written(line: EventLine) -> str:
-    return f"{line.at:%H:%M:%S} {_MARKS.get(line.level, '')}{line.message}"
+def _format_line(line: EventLine) -> str:
+    return f"{line.at:%H:%M:%S} {_LEVEL_PREFIXES.get(line.level, '')}{line.message}"

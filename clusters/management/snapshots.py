@@ -7,7 +7,7 @@ from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters.management.lists import SHORT_ID
-from clusters.management.tables import table
+from clusters.management.tables import format_table
 from clusters.queries import SnapshotRow
 
 
@@ -31,10 +31,10 @@ def snapshot_table(rows: Sequence[SnapshotRow]) -> list[str]:
         _("EXPIRES (UTC)"),
         _("MEMBERS"),
     )
-    return table([headings, *map(_snapshot, rows)])
+    return format_table([headings, *map(_snapshot_row, rows)])
 
 
-def _snapshot(row: SnapshotRow) -> tuple[str, ...]:
+def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:
     return (
         row.id[:SHORT_ID],
         f"{row.taken_at:%Y-%m-%d %H:%M}",

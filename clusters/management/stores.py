@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from django.utils.translation import gettext as _
 
 from clusters.core.health import ClusterState
-from clusters.management.tables import table
+from clusters.management.tables import format_table
 from clusters.queries import StoreRow, TokenRow
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 _BUSY = (ClusterState.CREATING, ClusterState.DELETING)
 
@@ -23,7 +23,7 @@ def store_table(stores: Sequence[StoreRow]) -> list[str]:
         _("PANEL URL"),
         _("UNUSED TOKENS"),
     )
-    return table([headings, *map(_store, stores)])
+    return format_table([headings, *map(_store_row, stores)])
 
 
 def token_table(tokens: Sequence[TokenRow]) -> list[str]:
@@ -35,27 +35,27 @@ def token_table(tokens: Sequence[TokenRow]) -> list[str]:
         _("CREATED"),
         _("URL OR TOKEN"),
     )
-    return table([headings, *map(_token, tokens)])
+    return format_table([headings, *map(_token_row, tokens)])
 
 
-def status_of(store: StoreRow) -> str:
+def format_store_status(store: StoreRow) -> str:
     if store.verdict is not None and store.verdict.state in _BUSY:
-        return word(store.verdict.state)
-    return usable_word(usable=store.usable)
+        return translate_code(store.verdict.state)
+    return usable_label(usable=store.usable)
 
 
-def usable_word(*, usable: bool | None) -> str:
+def usable_label(*, usable: bool | None) -> str:
     """None: nobody has looked yet."""
     if usable is None:
-        return word("unknown")
-    return word("usable" if usable else "unusable")
+        return translate_code("unknown")
+    return translate_code("usable" if usable else "unusable")
 
 
-def _store(store: StoreRow) -> tuple[str, ...]:
+def _store_row(store: StoreRow) -> tuple[str, ...]:
     return (
         store.name,
         store.protocol,
-        status_of(store),
+        format_store_status(store),
         store.host or "-",
         store.version or "-",
         store.member_url,
@@ -64,14 +64,14 @@ def _store(store: StoreRow) -> tuple[str, ...]:
     )
 
 
-def _token(token: TokenRow) -> tuple[str, ...]:
+def _token_row(token: TokenRow) -> tuple[str, ...]:
     registered = _("%(count)s of %(size)s") % {
         "count": len(token.registrations),
         "size": token.size,
     }
     names = ", ".join(row.name for row in token.registrations)
     return (
-        word(token.state),
+        translate_code(token.state),
         token.place,
         f"{registered}: {names}" if names else registered,
         token.cluster or "-",

@@ -7,29 +7,29 @@ from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters.queries import MemberRow
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 GAP = "  "
 
 
-def table(rows: Sequence[Sequence[str]]) -> list[str]:
+def format_table(rows: Sequence[Sequence[str]]) -> list[str]:
     """One line a row; the first row holds the headings."""
-    widths = [max(map(width, column)) for column in zip(*rows, strict=True)]
+    widths = [max(map(display_width, column)) for column in zip(*rows, strict=True)]
     return [
         GAP.join(
-            cell + " " * (room - width(cell))
+            cell + " " * (room - display_width(cell))
             for cell, room in zip(row, widths, strict=True)
         ).rstrip()
         for row in rows
     ]
 
 
-def width(words: str) -> int:
+def display_width(words: str) -> int:
     """How many columns of a terminal the words fill."""
     return sum(_columns(letter) for letter in words)
 
 
-def cut(words: str, room: int) -> str:
+def truncate(words: str, room: int) -> str:
     """As much of the words as fits."""
     kept = ""
     for letter in words:
@@ -42,7 +42,11 @@ def cut(words: str, room: int) -> str:
 
 def shorten(words: str, room: int) -> str:
     """The words; when there is no room for all, their end is an ellipsis."""
-    return words if width(words) <= room else f"{cut(words, room - 1).rstrip()}…"
+    return (
+        words
+        if display_width(words) <= room
+        else f"{truncate(words, room - 1).rstrip()}…"
+    )
 
 
 def _columns(letter: str) -> int:
@@ -65,18 +69,18 @@ def member_table(members: Sequence[MemberRow]) -> list[str]:
         _("VERSION"),
         _("DB SIZE"),
     )
-    return table([headings, *map(_member, members)])
+    return format_table([headings, *map(_member_row, members)])
 
 
-def _member(member: MemberRow) -> tuple[str, ...]:
-    role = word(member.role)
+def _member_row(member: MemberRow) -> tuple[str, ...]:
+    role = translate_code(member.role)
     if member.is_leader:
         role += _(", ") + _("leader")
     size = "-" if member.db_size is None else filesizeformat(member.db_size)
     return (
         member.name,
         f"{member.id}?" if member.id_is_predicted else member.id,
-        word(member.status),
+        translate_code(member.status),
         role,
         member.host,
         member.endpoint,

@@ -10,22 +10,22 @@ from django.utils.translation import gettext as _
 
 from clusters import queries
 from clusters.management import numbers
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.following import Unseen, follow
-from clusters.management.screens import screen_for
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.following import NullDisplay, follow_operation
+from clusters.management.screens import select_display
 from clusters.models import Operation
-from clusters.models.operation import State
+from clusters.models.operation import OperationState
 from clusters.queries import OperationProgress
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 WAIT_SECONDS = 900
 
 
-class StartingCommand(PanelCommand):
+class OperationStartCommand(PanelCommand):
     """Starts an operation; with `--wait` it ends when the operation does."""
 
     # The ends that are what was asked for.
-    expected_states: Collection[str] = (State.SUCCEEDED.value,)
+    expected_states: Collection[str] = (OperationState.SUCCEEDED.value,)
     # Whether it is to stand still, and not to end.
     expects_pause = False
 
@@ -57,20 +57,20 @@ class StartingCommand(PanelCommand):
         return _("Requested: %(kind)s of %(cluster)s.")
 
     def outcome(self, progress: OperationProgress) -> str:
-        known = {"kind": word(progress.kind), "cluster": progress.cluster}
+        known = {"kind": translate_code(progress.kind), "cluster": progress.cluster}
         words = _("%(kind)s of %(cluster)s: %(state)s.")
-        return words % {**known, "state": word(progress.condition)}
+        return words % {**known, "state": translate_code(progress.condition)}
 
-    def report_operation(self, given: Namespace, operation: Operation) -> Exit:
-        hosts = ", ".join(queries.hosts_of(operation))
+    def report_operation(self, given: Namespace, operation: Operation) -> ExitCode:
+        hosts = ", ".join(queries.operation_hosts(operation))
         if hosts and not given.json and not getattr(given, "host", True):
             self.print_line(_("Host: %s. To choose another one, use --host.") % hosts)
         if not given.wait:
             self._report_started(given, operation)
-            return Exit.DONE
+            return ExitCode.DONE
         try:
-            screen = Unseen() if given.json else screen_for(self.stdout)
-            progress = follow(operation.pk, screen, given.timeout)
+            screen = NullDisplay() if given.json else select_display(self.stdout)
+            progress = follow_operation(operation.pk, screen, given.timeout)
         except KeyboardInterrupt:
             self.print_error("\n" + self._continues_message(operation))
             raise
@@ -80,30 +80,30 @@ class StartingCommand(PanelCommand):
 
     def _report_started(self, given: Namespace, operation: Operation) -> None:
         if given.json:
-            self.print_json(_brief(operation))
+            self.print_json(_operation_json(operation))
         else:
             kind = operation.get_kind_display()
             known = {"kind": kind, "cluster": operation.cluster_name}
             self.print_line(self.started_message() % known)
             self.print_line(_("operation %s") % operation.pk)
 
-    def _report_timeout(self, given: Namespace, operation: Operation) -> Exit:
+    def _report_timeout(self, given: Namespace, operation: Operation) -> ExitCode:
         operation.refresh_from_db()
         if given.json:
-            self.print_json(_brief(operation) | {"timed_out": True})
+            self.print_json(_operation_json(operation) | {"timed_out": True})
         else:
             words = _("Not finished after %(seconds)g s; it is %(state)s.")
-            known = {"seconds": given.timeout, "state": word(operation.state)}
+            known = {"seconds": given.timeout, "state": translate_code(operation.state)}
             self.print_error(words % known)
             self.print_error(self._continues_message(operation))
-        return Exit.TIMED_OUT
+        return ExitCode.TIMED_OUT
 
     def _continues_message(self, operation: Operation) -> str:
         return _("The operation continues. Check it with: %s") % (
             self.command_line("show_cluster", operation.cluster_name)
         )
 
-    def _report_result(self, given: Namespace, progress: OperationProgress) -> Exit:
+    def _report_result(self, given: Namespace, progress: OperationProgress) -> ExitCode:
         if progress.paused_at is not None:
             return self._report_paused(given, progress)
         is_wanted = progress.state in self.expected_states
@@ -114,9 +114,9 @@ class StartingCommand(PanelCommand):
             self.print_success(progress)
         else:
             self._explain(progress, self.print_error)
-        return Exit.DONE if is_wanted else Exit.FAILED
+        return ExitCode.DONE if is_wanted else ExitCode.FAILED
 
-    def _report_paused(self, given: Namespace, progress: OperationProgress) -> Exit:
+    def _report_paused(self, given: Namespace, progress: OperationProgress) -> ExitCode:
         """Nothing more happens until a person says how it goes on."""
         if given.json:
             self.print_json({"operation": progress.id, **asdict(progress)})
@@ -126,7 +126,7 @@ class StartingCommand(PanelCommand):
             tell(progress.how_far)
             line = self.command_line("resume_operation", progress.cluster)
             tell(_("Resume it with: %s") % line)
-        return Exit.DONE if self.expects_pause else Exit.TIMED_OUT
+        return ExitCode.DONE if self.expects_pause else ExitCode.TIMED_OUT
 
     def _explain(
         self, progress: OperationProgress, tell: Callable[[str], None]
@@ -146,11 +146,11 @@ class StartingCommand(PanelCommand):
             tell(_("To continue without a snapshot: %s") % retry)
 
 
-def _brief(operation: Operation) -> dict[str, Any]:
+def _operation_json(operation: Operation) -> dict[str, Any]:
     return {
         "operation": str(operation.pk),
         "cluster": operation.cluster_name,
         "kind": operation.kind,
         "state": operation.state,
-        "hosts": queries.hosts_of(operation),
+        "hosts": queries.operation_hosts(operation),
     }

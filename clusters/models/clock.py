@@ -13,7 +13,7 @@ def database_now(row: QuerySet) -> datetime:
     return now
 
 
-class Clock:
+class DatabaseClock:
     """Read from the database once, and carried on by a clock that does not jump."""
 
     def __init__(self, row: QuerySet) -> None:

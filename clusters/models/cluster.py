@@ -8,8 +8,8 @@ from django.conf import settings as django_settings  # noqa: TID251 (the user mo
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.login import Login
-from clusters.core.meeting import Ticket
+from clusters.core.login import EtcdLogin
+from clusters.core.meeting import DiscoveryConfig
 from clusters.core.names import DNS_LABEL
 from clusters.core.spec import (
     LOOPBACK,
@@ -20,7 +20,7 @@ from clusters.core.spec import (
     OldData,
     Role,
 )
-from clusters.models.cluster_login import unseal_login
+from clusters.models.cluster_login import decrypt_login
 from clusters.models.host import Host
 
 
@@ -132,9 +132,9 @@ class Cluster(models.Model):
         return self.name
 
     @property
-    def login(self) -> Login | None:
+    def login(self) -> EtcdLogin | None:
         """LoginLostError when the key that sealed it is not known any more."""
-        return unseal_login(self.sealed_login)
+        return decrypt_login(self.sealed_login)
 
     def to_spec(self, members: "Iterable[Member] | None" = None) -> ClusterSpec:
         """Its definition; who has read its `members` in their order hands them in."""
@@ -155,7 +155,7 @@ class Cluster(models.Model):
             bind_address=self.bind_address,
             network=self.network,
             options=self.options,
-            ticket=Ticket.from_json(self.ticket),
+            ticket=DiscoveryConfig.from_json(self.ticket),
             serves=self.serves,
             store_volume=self.store_volume,
             snapshot=self.snapshot,

@@ -3,9 +3,9 @@
 from dataclasses import asdict
 
 from clusters.core.errors import BackendError
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.text import say
-from clusters.models.sealed import SealBrokenError, seal, unseal
+from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fields
 
 
 class LoginLostError(BackendError):
@@ -25,14 +25,14 @@ class LoginLostError(BackendError):
         )
 
 
-def seal_login(login: Login) -> str:
-    return seal(asdict(login))
+def encrypt_login(login: EtcdLogin) -> str:
+    return encrypt_fields(asdict(login))
 
 
-def unseal_login(sealed: str) -> Login | None:
+def decrypt_login(sealed: str) -> EtcdLogin | None:
     """None where there is none; LoginLostError when the key is another one by now."""
     try:
-        opened = unseal(sealed)
-    except SealBrokenError as error:
+        opened = decrypt_fields(sealed)
+    except DecryptionError as error:
         raise LoginLostError from error
-    return Login(**opened) if opened else None
+    return EtcdLogin(**opened) if opened else None

@@ -13,7 +13,7 @@ from clusters.core.text import Text
 from clusters.models.operation import Operation
 
 
-class Level(models.TextChoices):
+class LogLevel(models.TextChoices):
     """How much a line matters."""
 
     INFO = "info", _("info")
@@ -22,12 +22,12 @@ class Level(models.TextChoices):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Line:
+class LogLine:
     """A line before it has its number."""
 
     code: str
     text: Text
-    level: str = Level.INFO
+    level: str = LogLevel.INFO
     step: int | None = None
     data: dict[str, Any] = field(default_factory=dict)
 
@@ -44,7 +44,7 @@ class Event(models.Model):
     number = models.PositiveIntegerField(_("number"))
     at = models.DateTimeField(_("at"), default=timezone.now)
     level = models.CharField(
-        _("level"), max_length=5, choices=Level.choices, default=Level.INFO
+        _("level"), max_length=5, choices=LogLevel.choices, default=LogLevel.INFO
     )
     code = models.CharField(_("code"), max_length=60)
     step = models.PositiveSmallIntegerField(_("step"), null=True)
@@ -65,7 +65,7 @@ class Event(models.Model):
         return f"{self.number} {self.code}"
 
     @classmethod
-    def first(cls, operation: Operation, *lines: Line) -> None:
+    def first(cls, operation: Operation, *lines: LogLine) -> None:
         """The lines that open the log of an operation just written."""
         count = len(lines)
         Operation.objects.filter(pk=operation.pk).update(last_event=count)
@@ -73,7 +73,7 @@ class Event(models.Model):
         cls.write(operation.pk, count, lines)
 
     @classmethod
-    def write(cls, operation_id: Any, last: int, lines: Sequence[Line]) -> None:
+    def write(cls, operation_id: Any, last: int, lines: Sequence[LogLine]) -> None:
         """Store lines as the numbers up to `last`, which the caller has just taken."""
         first = last - len(lines) + 1
         Event.objects.bulk_create(

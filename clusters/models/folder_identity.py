@@ -9,7 +9,7 @@ from django.utils import timezone
 
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.disk import read_json, refusals_told, sync_folder, write_json
+from clusters.disk import read_json, sync_folder, translate_os_errors, write_json
 from clusters.models.installation import Installation
 from clusters.models.snapshot import Snapshot
 
@@ -38,7 +38,7 @@ def require_folder(root: Path, *, writing: bool = True) -> None:
     """Raise ForeignFolderError unless `root` is the panel's. First use registers it."""
     panel, _is_new = Installation.objects.get_or_create(only=True)
     known = panel.snapshot_folder_id
-    if known and known == _marker(root):
+    if known and known == _read_marker(root):
         return
     if not writing and _was_removed(root, panel):
         return
@@ -52,14 +52,14 @@ def require_folder(root: Path, *, writing: bool = True) -> None:
 
 def adopt_folder(root: Path, folder_id: str = "") -> None:
     """Make `root` the panel's snapshot folder, whichever it had before."""
-    if not _marker(root):
-        with refusals_told(root):
+    if not _read_marker(root):
+        with translate_os_errors(root):
             root.mkdir(mode=0o700, parents=True, exist_ok=True)
             content = {"id": folder_id or str(uuid.uuid4())}
             write_json(root / MARKER, content, durable=True)
             sync_folder(root)
     Installation.objects.filter(pk=Installation.mark()).update(
-        snapshot_folder_id=_marker(root),
+        snapshot_folder_id=_read_marker(root),
         snapshot_folder_location=_location(root),
         foreign_folder_location="",
         foreign_folder_seen_at=None,
@@ -72,9 +72,9 @@ def _register(root: Path) -> bool:
     panel = Installation.objects.select_for_update().get()
     known = panel.snapshot_folder_id
     if known:
-        is_ours = known == _marker(root) or _was_removed(root, panel)
+        is_ours = known == _read_marker(root) or _was_removed(root, panel)
     else:
-        is_ours = bool(_marker(root)) or _matches_index(root)
+        is_ours = bool(_read_marker(root)) or _matches_index(root)
     if is_ours:
         adopt_folder(root, known)
     return is_ours
@@ -84,7 +84,7 @@ def _matches_index(root: Path) -> bool:
     """A folder from before markers is recognised by the snapshots in it."""
     rows = Snapshot.objects.filter(is_here=True, deleted_at=None)
     keys = list(rows.values_list("key", flat=True))
-    with refusals_told(root):
+    with translate_os_errors(root):
         return not keys or any((root / f"{key}.db").exists() for key in keys)
 
 
@@ -94,7 +94,7 @@ def _was_removed(root: Path, panel: Installation) -> bool:
     return is_same_path and not (root.is_symlink() or root.exists())
 
 
-def _marker(root: Path) -> str:
+def _read_marker(root: Path) -> str:
     return str(read_json(root / MARKER).get("id", ""))[:100]
 
 

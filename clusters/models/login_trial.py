@@ -8,15 +8,15 @@ from django.db import models
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.models.cluster import Cluster
-from clusters.models.cluster_login import LoginLostError, unseal_login
+from clusters.models.cluster_login import LoginLostError, decrypt_login
 
 # Whoever asked has gone by then, and took no answer.
 LIFETIME = timedelta(minutes=1)
 
 
-class TrialState(models.TextChoices):
+class CredentialTestState(models.TextChoices):
     """The life of a trial."""
 
     ASKED = "asked", _("requested")
@@ -31,7 +31,10 @@ class LoginTrial(models.Model):
     cluster = models.ForeignKey(Cluster, on_delete=models.CASCADE, related_name="+")
     sealed_login = models.TextField(editable=False)
     state = models.CharField(
-        _("state"), max_length=10, choices=TrialState.choices, default=TrialState.ASKED
+        _("state"),
+        max_length=10,
+        choices=CredentialTestState.choices,
+        default=CredentialTestState.ASKED,
     )
     problem = models.JSONField(default=dict)
     created_at = models.DateTimeField(_("requested at"), default=timezone.now)
@@ -45,14 +48,14 @@ class LoginTrial(models.Model):
         return f"{self.id}: {self.state}"
 
     @property
-    def login(self) -> Login:
+    def login(self) -> EtcdLogin:
         """LoginLostError when the key that sealed it is not known any more."""
-        found = unseal_login(self.sealed_login)
+        found = decrypt_login(self.sealed_login)
         if found is None:
             raise LoginLostError
         return found
 
-    def end(self, state: TrialState, problem: object = None) -> bool:
+    def end(self, state: CredentialTestState, problem: object = None) -> bool:
         """False when it was ended before, or nobody waits for it any more."""
-        asked = LoginTrial.objects.filter(pk=self.pk, state=TrialState.ASKED)
+        asked = LoginTrial.objects.filter(pk=self.pk, state=CredentialTestState.ASKED)
         return asked.update(state=state, problem=problem or {}) > 0

@@ -11,7 +11,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.health import MemberStatus
-from clusters.core.outdated import Outdated
+from clusters.core.outdated import OutdatedDefinition
 from clusters.models.cluster import Cluster, Member
 from clusters.models.host import Host
 from clusters.models.store import Store
@@ -84,10 +84,14 @@ class Observation(models.Model):
         )
 
     @classmethod
-    def outdated(cls, cluster: Cluster) -> Outdated | None:
+    def outdated(cls, cluster: Cluster) -> OutdatedDefinition | None:
         """Set if the last check found the cluster's definition outdated."""
         row = cls.objects.filter(cluster=cluster).first()
-        return Outdated.from_facts(row.facts, cluster.generation) if row else None
+        return (
+            OutdatedDefinition.from_facts(row.facts, cluster.generation)
+            if row
+            else None
+        )
 
     @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:

@@ -18,7 +18,7 @@ from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 
 
-class State(models.TextChoices):
+class OperationState(models.TextChoices):
     """The life of an operation. After an end nothing changes any more."""
 
     QUEUED = "queued", _("queued")
@@ -31,17 +31,17 @@ class State(models.TextChoices):
     ERRORED = "errored", _("errored")  # the panel has a bug
 
 
-ACTIVE = (State.QUEUED.value, State.RUNNING.value)
+ACTIVE_STATES = (OperationState.QUEUED.value, OperationState.RUNNING.value)
 # Ends that a person should know of, until somebody dismisses them.
-FAILURES = (
-    State.FAILED.value,
-    State.REJECTED.value,
-    State.NEEDS_OPERATOR.value,
-    State.ERRORED.value,
+FAILED_STATES = (
+    OperationState.FAILED.value,
+    OperationState.REJECTED.value,
+    OperationState.NEEDS_OPERATOR.value,
+    OperationState.ERRORED.value,
 )
 
 
-class Kind(models.TextChoices):
+class OperationKind(models.TextChoices):
     """What can be done to a cluster; `core/operations.py` says how each is treated."""
 
     CREATE = "create", _("create")
@@ -71,7 +71,7 @@ class Kind(models.TextChoices):
 
 
 # They only read: the panel begins them by itself, and they hold up nothing else.
-COPYING = (Kind.SNAPSHOT.value, Kind.PROVE.value)
+READ_ONLY_KINDS = (OperationKind.SNAPSHOT.value, OperationKind.PROVE.value)
 
 
 class Via(models.TextChoices):
@@ -93,7 +93,7 @@ class Operation(models.Model):
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
-    kind = models.CharField(_("kind"), max_length=20, choices=Kind.choices)
+    kind = models.CharField(_("kind"), max_length=20, choices=OperationKind.choices)
     cluster = models.ForeignKey(
         Cluster,
         null=True,
@@ -102,7 +102,10 @@ class Operation(models.Model):
     )
     cluster_name = models.CharField(_("cluster"), max_length=40)
     state = models.CharField(
-        _("state"), max_length=20, choices=State.choices, default=State.QUEUED
+        _("state"),
+        max_length=20,
+        choices=OperationState.choices,
+        default=OperationState.QUEUED,
     )
     # The end a roll-back leads to
     ending = models.CharField(_("pending result"), max_length=20, blank=True)
@@ -160,7 +163,7 @@ class Operation(models.Model):
         constraints: ClassVar = [
             models.UniqueConstraint(
                 fields=["cluster_name"],
-                condition=Q(state__in=ACTIVE),
+                condition=Q(state__in=ACTIVE_STATES),
                 name="one_active_operation_for_a_cluster",
             ),
             models.UniqueConstraint(
@@ -172,7 +175,7 @@ class Operation(models.Model):
         indexes: ClassVar = [
             models.Index(
                 fields=["next_run_at"],
-                condition=Q(state__in=ACTIVE),
+                condition=Q(state__in=ACTIVE_STATES),
                 name="operation_waiting",
             ),
             models.Index(
@@ -180,7 +183,7 @@ class Operation(models.Model):
             ),
             models.Index(
                 fields=["-finished_at"],
-                condition=Q(state__in=FAILURES, dismissed_at=None),
+                condition=Q(state__in=FAILED_STATES, dismissed_at=None),
                 name="operation_failure",
             ),
         ]
@@ -196,7 +199,7 @@ class Operation(models.Model):
 
     @property
     def is_over(self) -> bool:
-        return self.state not in ACTIVE
+        return self.state not in ACTIVE_STATES
 
     @property
     def can_cancel(self) -> bool:
@@ -208,7 +211,7 @@ class Operation(models.Model):
     @property
     def has_started_restored_members(self) -> bool:
         """From then on, clients may write to the restored data."""
-        if self.kind not in {Kind.RESTORE, Kind.RECOVER}:
+        if self.kind not in {OperationKind.RESTORE, OperationKind.RECOVER}:
             return False
         starts = self.steps.filter(kind=StepKind.START_MEMBER, rollback=False)
         return starts.filter(started_at__isnull=False).exists()
@@ -218,10 +221,12 @@ class Operation(models.Model):
         later = Operation.objects.filter(
             cluster_name=self.cluster_name,
             created_at__gt=self.created_at,
-            state=State.SUCCEEDED,
+            state=OperationState.SUCCEEDED,
         )
-        if self.kind not in COPYING:  # a snapshot does not finish a failed change
-            later = later.exclude(kind__in=COPYING)
+        if (
+            self.kind not in READ_ONLY_KINDS
+        ):  # a snapshot does not finish a failed change
+            later = later.exclude(kind__in=READ_ONLY_KINDS)
         return later.first()
 
     @classmethod
@@ -229,7 +234,7 @@ class Operation(models.Model):
         """What a worker may take now: waiting, or left by an owner that is gone."""
         free = Q(owner="") | Q(lease_until__lt=Now())
         return cls.objects.filter(
-            free, state__in=ACTIVE, paused_at=None, next_run_at__lte=Now()
+            free, state__in=ACTIVE_STATES, paused_at=None, next_run_at__lte=Now()
         )
 
     def claim(
@@ -253,7 +258,7 @@ class Operation(models.Model):
                     owner=owner,
                     fence=F("fence") + 1,
                     lease_until=Now() + lease,
-                    state=State.RUNNING,
+                    state=OperationState.RUNNING,
                     started_at=Coalesce("started_at", Now()),
                     crashes=models.Case(
                         models.When(owner="", then=F("crashes")),
@@ -274,7 +279,11 @@ class Operation(models.Model):
 
     @classmethod
     def open_for(
-        cls, of: Cluster | str, kind: Kind, request: Mapping[str, Any], **asked: Any
+        cls,
+        of: Cluster | str,
+        kind: OperationKind,
+        request: Mapping[str, Any],
+        **asked: Any,
     ) -> Self:
         """Write a new operation; IntegrityError while another one is active.
 
@@ -299,7 +308,9 @@ class Operation(models.Model):
 
         Who was rung for it may be the one that died: it can be rung for again at once.
         """
-        freed = cls.objects.filter(pk=pk, owner=owner, fence=fence, state__in=ACTIVE)
+        freed = cls.objects.filter(
+            pk=pk, owner=owner, fence=fence, state__in=ACTIVE_STATES
+        )
         crashes = F("crashes") + int(crashed)
         return bool(freed.update(owner="", rung_at=None, crashes=crashes))
 
@@ -314,6 +325,8 @@ class _StateIn(In):
 
     def process_rhs(self, compiler: Any, connection: Any) -> Any:
         sql, states = super().process_rhs(compiler, connection)
-        if not self.rhs_is_direct_value() or not set(states) <= set(State.values):
+        if not self.rhs_is_direct_value() or not set(states) <= set(
+            OperationState.values
+        ):
             return sql, states
         return sql % tuple(f"'{state}'" for state in states), ()

@@ -9,8 +9,8 @@ from django.db import models
 from django.db.models.functions import Now
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.places import PlaceAddress, Secrets
-from clusters.models.sealed import seal, unseal
+from clusters.core.places import DestinationAddress, DestinationSecrets
+from clusters.models.sealed import decrypt_fields, encrypt_fields
 from clusters.models.snapshot import Snapshot
 
 
@@ -59,16 +59,16 @@ class Place(models.Model):
         return self.name
 
     @property
-    def address(self) -> PlaceAddress:
-        return PlaceAddress(**self.where)
+    def address(self) -> DestinationAddress:
+        return DestinationAddress(**self.where)
 
     @property
-    def secrets(self) -> Secrets:
+    def secrets(self) -> DestinationSecrets:
         """SealBrokenError when the key that sealed them is not known any more."""
-        return Secrets(**unseal(self.sealed_secrets))
+        return DestinationSecrets(**decrypt_fields(self.sealed_secrets))
 
-    def seal_secrets(self, secrets: Secrets) -> Self:
-        self.sealed_secrets = seal(asdict(secrets))
+    def seal_secrets(self, secrets: DestinationSecrets) -> Self:
+        self.sealed_secrets = encrypt_fields(asdict(secrets))
         return self
 
     def hold(self, owner: str, lasts: timedelta) -> bool:

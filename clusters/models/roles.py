@@ -38,7 +38,7 @@ class Restriction(models.Model):
         return str(self.user)
 
 
-def only_looks(user: AbstractBaseUser | AnonymousUser) -> bool:
+def is_viewer(user: AbstractBaseUser | AnonymousUser) -> bool:
     """Whether a user may look and no more; asked of the database once a request.
 
     A superuser is never restricted, so that nobody can be locked out by one row.
@@ -51,4 +51,4 @@ def only_looks(user: AbstractBaseUser | AnonymousUser) -> bool:
 def role_of(user: AbstractBaseUser | AnonymousUser) -> UserRole:
     if getattr(user, "is_superuser", False):
         return UserRole.SUPERUSER
-    return UserRole.VIEWER if only_looks(user) else UserRole.OPERATOR
+    return UserRole.VIEWER if is_viewer(user) else UserRole.OPERATOR

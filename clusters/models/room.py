@@ -6,57 +6,66 @@ from collections.abc import Collection
 from django.db.models import Max, Q
 from django.utils import timezone
 
-from clusters.core.keeping import Taken, expendable, total_size
-from clusters.core.snapshots import Reason
+from clusters.core.keeping import RetentionEntry, select_expendable, total_size
+from clusters.core.snapshots import SnapshotReason
 from clusters.models.cluster import Cluster
-from clusters.models.operation import ACTIVE, Kind, Operation, State
+from clusters.models.operation import (
+    ACTIVE_STATES,
+    Operation,
+    OperationKind,
+    OperationState,
+)
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
 
-Kept = dict[str, list[Taken]]
+SnapshotsByCluster = dict[str, list[RetentionEntry]]
 
 
-class Room:
+class SnapshotCapacity:
     """What new snapshots may occupy once the cap has deleted all that it may."""
 
-    def __init__(self, clusters: Kept, most_bytes: int) -> None:
+    def __init__(self, clusters: SnapshotsByCluster, most_bytes: int) -> None:
         self._now = timezone.now().timestamp()
-        self._capped = {c: clusters[c] for c in subject_to_cap() & clusters.keys()}
+        self._capped = {c: clusters[c] for c in get_capped_clusters() & clusters.keys()}
         used = sum(map(total_size, clusters.values()))
         self._free = most_bytes - used + sum(map(self._spare, self._capped.values()))
 
-    def for_next(self, cluster_uuid: str, reason: Reason) -> int:
+    def for_next(self, cluster_uuid: str, reason: SnapshotReason) -> int:
         """A new scheduled snapshot may also displace its predecessor."""
         taken = self._capped.get(cluster_uuid)
         if not taken:
             return self._free
         last = max(taken, key=lambda one: one.at)
-        new = Taken(key="", at=last.at + 1, reason=reason, keys=last.keys)
+        new = RetentionEntry(key="", at=last.at + 1, reason=reason, keys=last.keys)
         return self._free + self._spare([*taken, new]) - self._spare(taken)
 
-    def _spare(self, taken: Collection[Taken]) -> int:
-        return total_size(expendable(taken, self._now))
+    def _spare(self, taken: Collection[RetentionEntry]) -> int:
+        return total_size(select_expendable(taken, self._now))
 
 
-def room_for(cluster_uuid: str, most_bytes: int, reason: Reason = Reason.MANUAL) -> int:
+def get_available_bytes(
+    cluster_uuid: str, most_bytes: int, reason: SnapshotReason = SnapshotReason.MANUAL
+) -> int:
     """How many bytes the next snapshot of a cluster may have."""
-    return Room(kept_ones(), most_bytes).for_next(cluster_uuid, reason)
+    return SnapshotCapacity(load_snapshots_by_cluster(), most_bytes).for_next(
+        cluster_uuid, reason
+    )
 
 
-def kept_ones() -> Kept:
+def load_snapshots_by_cluster() -> SnapshotsByCluster:
     """All snapshots that are not deleted, by cluster."""
     rows = list(Snapshot.objects.filter(deleted_at=None))
-    in_use = keys_in_use()
-    clusters: Kept = defaultdict(list)
+    in_use = get_keys_in_use()
+    clusters: SnapshotsByCluster = defaultdict(list)
     for row in rows:
         clusters[row.cluster_uuid].append(row.as_taken(in_use=row.key in in_use))
     return clusters
 
 
-def keys_in_use() -> set[str]:
+def get_keys_in_use() -> set[str]:
     """Snapshots that an active operation reads or has taken."""
     active = dict(
-        Operation.objects.filter(state__in=ACTIVE).values_list("pk", "request")
+        Operation.objects.filter(state__in=ACTIVE_STATES).values_list("pk", "request")
     )
     if not active:
         return set()
@@ -67,14 +76,16 @@ def keys_in_use() -> set[str]:
     return set(Snapshot.objects.filter(used).values_list("key", flat=True))
 
 
-def subject_to_cap() -> set[str]:
+def get_capped_clusters() -> set[str]:
     """Clusters with a current schedule, and clusters that this panel deleted.
 
     A cluster that the database merely does not know may still be running.
     """
     current = SnapshotSchedule.objects.filter(is_stale=False)
     alive = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
-    deletes = Operation.objects.filter(kind=Kind.DELETE, state=State.SUCCEEDED)
+    deletes = Operation.objects.filter(
+        kind=OperationKind.DELETE, state=OperationState.SUCCEEDED
+    )
     deleted_at = dict(deletes.values_list("cluster_name").annotate(Max("finished_at")))
     owners = Snapshot.objects.values_list("cluster_uuid", "cluster_name")
     return {str(pk) for pk in current.values_list("cluster", flat=True)} | {

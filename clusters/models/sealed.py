@@ -19,7 +19,7 @@ from clusters.core.text import say
 _PURPOSE = b"etcdpanel discovery store"
 
 
-class SealBrokenError(BackendError):
+class DecryptionError(BackendError):
     """The secret key that sealed this is not known any more."""
 
     def __init__(self) -> None:
@@ -36,29 +36,29 @@ class SealBrokenError(BackendError):
         )
 
 
-def seal(secrets: dict[str, Any]) -> str:
+def encrypt_fields(secrets: dict[str, Any]) -> str:
     """The secrets as a text that only this panel can open; empty for none."""
     if not any(secrets.values()):
         return ""
-    return _keys().encrypt(json.dumps(secrets).encode()).decode()
+    return _build_fernet().encrypt(json.dumps(secrets).encode()).decode()
 
 
-def unseal(sealed: str) -> dict[str, Any]:
+def decrypt_fields(sealed: str) -> dict[str, Any]:
     """What was sealed; SealBrokenError when the key is another one by now."""
     if not sealed:
         return {}
     try:
-        opened: dict[str, Any] = json.loads(_keys().decrypt(sealed.encode()))
+        opened: dict[str, Any] = json.loads(_build_fernet().decrypt(sealed.encode()))
     except InvalidToken as error:
-        raise SealBrokenError from error
+        raise DecryptionError from error
     return opened
 
 
-def _keys() -> MultiFernet:
+def _build_fernet() -> MultiFernet:
     known = [settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS]
-    return MultiFernet([Fernet(_derived(str(key))) for key in known])
+    return MultiFernet([Fernet(_derive_key(str(key))) for key in known])
 
 
-def _derived(secret: str) -> bytes:
+def _derive_key(secret: str) -> bytes:
     kdf = HKDF(algorithm=hashes.SHA256(), length=32, salt=None, info=_PURPOSE)
     return base64.urlsafe_b64encode(kdf.derive(secret.encode()))

@@ -9,11 +9,11 @@ from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.keeping import Taken
-from clusters.core.snapshots import Manifest, Reason
+from clusters.core.keeping import RetentionEntry
+from clusters.core.snapshots import Manifest, SnapshotReason
 
 # So that one place and name always has one ID, also when the database is a new one.
-_NAMES = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
+_ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
 # The disk cap would otherwise evict a fetched snapshot before anybody can download it.
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
 
@@ -55,14 +55,14 @@ class Snapshot(models.Model):
     def __str__(self) -> str:
         return self.key
 
-    def as_taken(self, *, in_use: bool = False) -> Taken:
+    def as_taken(self, *, in_use: bool = False) -> RetentionEntry:
         """What the rule must know of it."""
         since = timezone.now() - _UNCAPPED_AFTER_FETCH
         is_uncapped = self.fetched_at is not None and self.fetched_at > since
-        return Taken(
+        return RetentionEntry(
             key=self.key,
             at=self.taken_at.timestamp(),
-            reason=Reason.parse(self.manifest.get("reason")),
+            reason=SnapshotReason.parse(self.manifest.get("reason")),
             keys=self.manifest.get("keys", 0),
             keys_dropped_at=self.manifest.get("keys_dropped_at", 0),
             in_use=in_use,
@@ -73,7 +73,7 @@ class Snapshot(models.Model):
 
     @staticmethod
     def id_of(key: str) -> uuid.UUID:
-        return uuid.uuid5(_NAMES, key)
+        return uuid.uuid5(_ID_NAMESPACE, key)
 
     @classmethod
     def of(cls, key: str, manifest: Manifest) -> Self:

@@ -5,7 +5,7 @@ from typing import ClassVar
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.keeping import Rule
+from clusters.core.keeping import RetentionRule
 from clusters.models.cluster import Cluster
 
 
@@ -20,9 +20,15 @@ class SnapshotSchedule(models.Model):
         verbose_name=_("cluster"),
     )
     hours = models.PositiveSmallIntegerField(_("every (hours)"), default=1)
-    hourly = models.PositiveSmallIntegerField(_("hours kept"), default=Rule().hourly)
-    daily = models.PositiveSmallIntegerField(_("days kept"), default=Rule().daily)
-    weekly = models.PositiveSmallIntegerField(_("weeks kept"), default=Rule().weekly)
+    hourly = models.PositiveSmallIntegerField(
+        _("hours kept"), default=RetentionRule().hourly
+    )
+    daily = models.PositiveSmallIntegerField(
+        _("days kept"), default=RetentionRule().daily
+    )
+    weekly = models.PositiveSmallIntegerField(
+        _("weeks kept"), default=RetentionRule().weekly
+    )
     # When a user last saved it, in seconds since 1970. The snapshot folder records it
     # too, which reveals a database that was restored from an older backup.
     version = models.FloatField(default=0, editable=False)
@@ -37,5 +43,5 @@ class SnapshotSchedule(models.Model):
         return str(self.cluster)
 
     @property
-    def rule(self) -> Rule:
-        return Rule(hourly=self.hourly, daily=self.daily, weekly=self.weekly)
+    def rule(self) -> RetentionRule:
+        return RetentionRule(hourly=self.hourly, daily=self.daily, weekly=self.weekly)

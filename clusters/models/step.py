@@ -7,7 +7,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.plan import Step, StepKind
-from clusters.core.plan.turns import Course, Turn, turns_of
+from clusters.core.plan.turns import RolloutProgress, Turn, split_into_turns
 from clusters.core.text import Text
 from clusters.models.operation import Operation
 
@@ -22,7 +22,7 @@ class StepState(models.TextChoices):
     CANCELLED = "cancelled", _("cancelled")
 
 
-OPEN = (StepState.QUEUED.value, StepState.RUNNING.value)
+OPEN_STEP_STATES = (StepState.QUEUED.value, StepState.RUNNING.value)
 
 
 class StepRecord(models.Model):
@@ -100,20 +100,20 @@ def is_applied(operation: Operation) -> bool:
     return set(left.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
 
 
-def course_of(operation: Operation) -> Course:
+def get_rolling_progress(operation: Operation) -> RolloutProgress:
     """How far an operation is that changes one member after the other."""
     if not operation.rules.progress_message or operation.plan is None:
-        return Course()
+        return RolloutProgress()
     steps = list(StepRecord.objects.filter(operation=operation, rollback=False))
     names = {member["name"] for member in operation.plan["spec"]["members"]}
-    return Course(
-        turns=turns_of([step.to_step() for step in steps], names),
+    return RolloutProgress(
+        turns=split_into_turns([step.to_step() for step in steps], names),
         begun=sum(step.state != StepState.QUEUED for step in steps),
         done=sum(step.state == StepState.SUCCEEDED for step in steps),
     )
 
 
-def begin_anew(operation: Operation, turn: Turn) -> None:
+def reset_turn(operation: Operation, turn: Turn) -> None:
     """Let the latest turn come once more; the log keeps how it went."""
     steps = StepRecord.objects.filter(operation=operation, rollback=False)
     steps.filter(seq__gte=turn.first).update(

@@ -9,10 +9,10 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.meeting import StoreAccess, StoreProtocol
 from clusters.core.names import DNS_LABEL
-from clusters.core.request import StoreOffer
+from clusters.core.request import StoreCandidate
 from clusters.core.spec import HostKind
 from clusters.models.cluster import Cluster
-from clusters.models.sealed import SealBrokenError, seal, unseal
+from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fields
 
 
 class Store(models.Model):
@@ -80,22 +80,22 @@ class Store(models.Model):
     @property
     def access(self) -> StoreAccess:
         """SealBrokenError when the key that sealed it is not known any more."""
-        return StoreAccess(**unseal(self.sealed_access))
+        return StoreAccess(**decrypt_fields(self.sealed_access))
 
     @property
-    def lost_key(self) -> SealBrokenError | None:
+    def lost_key(self) -> DecryptionError | None:
         """Why its access can not be read, which need not stop all else."""
         try:
-            unseal(self.sealed_access)
-        except SealBrokenError as error:
+            decrypt_fields(self.sealed_access)
+        except DecryptionError as error:
             return error
         return None
 
-    def to_offer(self) -> StoreOffer:
+    def to_offer(self) -> StoreCandidate:
         seen = getattr(self, "observation", None)
         is_ready = seen is not None and seen.status == "usable"
         if self.cluster is None:
-            return StoreOffer(
+            return StoreCandidate(
                 name=self.name,
                 protocol=self.protocol,
                 panel_url=self.panel_url or self.member_url,
@@ -104,7 +104,7 @@ class Store(models.Model):
             )
         spec = self.cluster.to_spec()
         member = spec.members[0]
-        return StoreOffer(
+        return StoreCandidate(
             name=self.name,
             protocol=self.protocol,
             panel_url=spec.published_client(member).url,
@@ -117,5 +117,5 @@ class Store(models.Model):
         )
 
     def seal_access(self, access: StoreAccess) -> Self:
-        self.sealed_access = seal(asdict(access))
+        self.sealed_access = encrypt_fields(asdict(access))
         return self

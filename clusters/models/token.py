@@ -7,7 +7,7 @@ from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 from knox.models import AbstractAuthToken
 
-NOTE_EVERY = timedelta(minutes=1)
+LAST_USED_INTERVAL = timedelta(minutes=1)
 
 
 class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
@@ -27,18 +27,20 @@ class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
     def was_noted(self) -> bool:
         """Whether its use was stored within the last minute."""
         used = self.last_used
-        return used is not None and timezone.now() - used < NOTE_EVERY
+        return used is not None and timezone.now() - used < LAST_USED_INTERVAL
 
     def note_use(self) -> None:
         """Store that it was used; at most once a minute, so that reads stay cheap."""
         now = timezone.now()
         if self.was_noted:
             return
-        unnoted = models.Q(last_used=None) | models.Q(last_used__lte=now - NOTE_EVERY)
+        unnoted = models.Q(last_used=None) | models.Q(
+            last_used__lte=now - LAST_USED_INTERVAL
+        )
         ApiToken.objects.filter(unnoted, pk=self.pk).update(last_used=now)
 
 
 # What knox defines has no words for people.
-_WORDS = {"user": _("user"), "created": _("created"), "expiry": _("expires")}
-for _field, _words in _WORDS.items():
-    ApiToken._meta.get_field(_field).verbose_name = _words  # noqa: SLF001 (public)
+_VERBOSE_NAMES = {"user": _("user"), "created": _("created"), "expiry": _("expires")}
+for _field, _verbose_name in _VERBOSE_NAMES.items():
+    ApiToken._meta.get_field(_field).verbose_name = _verbose_name  # noqa: SLF001 (public)

@@ -4,7 +4,7 @@ Frozen views with sentences in the reader's language. Looking changes nothing.
 """
 
 from clusters.queries.changes import MemberChange, member_change
-from clusters.queries.checks import CheckView, check_of_plan, check_view
+from clusters.queries.checks import CheckView, check_for_plan, check_view
 from clusters.queries.cluster_rows import (
     ClusterRow,
     cluster_list,
@@ -14,8 +14,8 @@ from clusters.queries.cluster_rows import (
 )
 from clusters.queries.clusters import ClusterPage, cluster_members, cluster_page
 from clusters.queries.failures import Failures, open_failures
-from clusters.queries.hosts import HostView, host_list, hosts_of
-from clusters.queries.logins import LoginView, cluster_login
+from clusters.queries.hosts import HostView, host_list, operation_hosts
+from clusters.queries.logins import CredentialsView, cluster_credentials
 from clusters.queries.members import MemberRow
 from clusters.queries.modes import GridCell, ModeCard, mode_cards, mode_grid
 from clusters.queries.names import free_name, is_taken
@@ -23,61 +23,65 @@ from clusters.queries.operations import (
     EventLine,
     OperationProgress,
     events_after,
+    operation_change_marker,
     operation_list,
-    operation_mark,
     operation_progress,
 )
 from clusters.queries.overviews import Overview, OverviewRow, overview
-from clusters.queries.places import places, public_service
+from clusters.queries.places import discovery_resources, public_service
 from clusters.queries.previews import (
-    Judgement,
+    ClusterEvaluation,
     PlanPreview,
-    judge_cluster,
+    evaluate_cluster,
     preview_cluster,
-    warnings_of,
+    request_warnings,
 )
-from clusters.queries.recovering import RecoveryView, recovery
+from clusters.queries.recovering import RecoveryView, preview_recovery
 from clusters.queries.recovery_reports import RecoveryReport, recovery_report
-from clusters.queries.removals import RemovalView, removal_of
-from clusters.queries.replacing import Replacement, replacement
+from clusters.queries.removals import RemovalView, preview_removal
+from clusters.queries.replacing import Replacement, preview_replacement
 from clusters.queries.snapshot_places import (
-    PlaceRow,
+    DestinationRow,
+    destination_list,
+    destination_row,
     is_on_one_machine,
-    place_list,
-    place_row,
 )
 from clusters.queries.snapshot_schedules import (
     ScheduleView,
-    change_of_schedule,
+    preview_schedule,
     snapshot_schedule,
 )
 from clusters.queries.snapshots import (
-    ProofView,
     SnapshotRow,
     SnapshotTotal,
+    VerificationView,
     cluster_uuid,
-    last_proof,
+    last_verification,
     snapshot_list,
     snapshot_row,
     snapshot_total,
 )
-from clusters.queries.space import DatabaseSpace, SizeThen, database_space
+from clusters.queries.space import DatabaseSpace, SizeSample, database_space
 from clusters.queries.stores import StorePage, StoreRow, store_list, store_page
-from clusters.queries.surroundings import Surroundings, surroundings
+from clusters.queries.surroundings import ProvisioningEnvironment, load_environment
 from clusters.queries.tokens import (
     RegistrationRow,
     TokenRow,
     token_list,
     token_row,
 )
-from clusters.queries.undo import EarlierView, earlier_data
-from clusters.queries.wishes import Wish
+from clusters.queries.undo import PreRestoreView, pre_restore_view
+from clusters.queries.wishes import ChangeRequest
 
 __all__ = [
+    "ChangeRequest",
     "CheckView",
+    "ClusterEvaluation",
     "ClusterPage",
     "ClusterRow",
+    "CredentialsView",
     "DatabaseSpace",
+    "DestinationRow",
     "EarlierView",
     "EventLine",
     "Failures",
@@ -93,13 +97,16 @@ __all__ = [
     "OverviewRow",
     "PlaceRow",
     "PlanPreview",
+    "PreRestoreView",
     "ProofView",
+    "ProvisioningEnvironment",
     "RecoveryReport",
     "RecoveryView",
     "RegistrationRow",
     "RemovalView",
     "Replacement",
     "ScheduleView",
+    "SizeSample",
     "SizeThen",
     "SnapshotRow",
     "SnapshotTotal",
@@ -107,10 +114,13 @@ __all__ = [
     "StoreRow",
     "Surroundings",
     "TokenRow",
+    "VerificationView",
     "Wish",
     "change_of_schedule",
+    "check_for_plan",
     "check_of_plan",
     "check_view",
+    "cluster_credentials",
     "cluster_list",
     "cluster_login",
     "cluster_members",
@@ -120,7 +130,11 @@ __all__ = [
     "cluster_uuid",
     "container_settings",
     "database_space",
+    "destination_list",
+    "destination_row",
+    "discovery_resources",
     "earlier_data",
+    "evaluate_cluster",
     "events_after",
     "free_name",
     "host_list",
@@ -129,10 +143,14 @@ __all__ = [
     "is_taken",
     "judge_cluster",
     "last_proof",
+    "last_verification",
+    "load_environment",
     "member_change",
     "mode_cards",
     "mode_grid",
     "open_failures",
+    "operation_change_marker",
+    "operation_hosts",
     "operation_list",
     "operation_mark",
     "operation_progress",
@@ -140,12 +158,18 @@ __all__ = [
     "place_list",
     "place_row",
     "places",
+    "pre_restore_view",
     "preview_cluster",
+    "preview_recovery",
+    "preview_removal",
+    "preview_replacement",
+    "preview_schedule",
     "public_service",
     "recovery",
     "recovery_report",
     "removal_of",
     "replacement",
+    "request_warnings",
     "snapshot_list",
     "snapshot_row",
     "snapshot_schedule",
@@ -157,3 +181,30 @@ __all__ = [
     "token_row",
     "warnings_of",
 ]
+
+
+# The names that earlier releases exported.
+EarlierView = PreRestoreView
+Judgement = ClusterEvaluation
+LoginView = CredentialsView
+PlaceRow = DestinationRow
+ProofView = VerificationView
+SizeThen = SizeSample
+Surroundings = ProvisioningEnvironment
+Wish = ChangeRequest
+change_of_schedule = preview_schedule
+check_of_plan = check_for_plan
+cluster_login = cluster_credentials
+earlier_data = pre_restore_view
+hosts_of = operation_hosts
+judge_cluster = evaluate_cluster
+last_proof = last_verification
+operation_mark = operation_change_marker
+place_list = destination_list
+place_row = destination_row
+places = discovery_resources
+recovery = preview_recovery
+removal_of = preview_removal
+replacement = preview_replacement
+surroundings = load_environment
+warnings_of = request_warnings

@@ -4,48 +4,66 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from clusters.core.concern import Code
+from clusters.core.concern import IssueCode
 from clusters.core.container_settings import SETTINGS, with_settings
 from clusters.core.errors import Problem
 from clusters.core.health import MemberStatus
-from clusters.core.ledger import Ledger, ledger, seconds_of
+from clusters.core.ledger import (
+    FaultTolerance,
+    compute_fault_tolerance,
+    estimate_seconds,
+)
 from clusters.core.lost import is_lost
 from clusters.core.member_rules import (
     BREAKS_QUORUM,
-    Seen,
-    everybody,
-    in_turns,
-    places,
+    ObservedMembers,
+    choose_members_to_remove,
+    get_eligible_hosts,
+    get_restart_order,
+    get_rollout_order,
     quorum_problems,
-    who_leaves,
 )
-from clusters.core.newcomers import newcomers
+from clusters.core.newcomers import allocate_members
 from clusters.core.operations import OPERATIONS
-from clusters.core.option_changes import changed
-from clusters.core.plan import Plan, render
-from clusters.core.spec import ClusterSpec, CopyFirst, MemberSpec
+from clusters.core.option_changes import apply_option_changes
+from clusters.core.plan import Plan, format_plan
+from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
 from clusters.models import Cluster, Observation
-from clusters.models.operation import Kind
-from clusters.queries.cluster_rows import Mark, facts_of, find_cluster, marks_of
+from clusters.models.operation import OperationKind
+from clusters.queries.cluster_rows import (
+    AdvisoryView,
+    find_cluster,
+    observed_facts,
+    release_advisories,
+)
 from clusters.queries.confirmation import (
     SettingChange,
     plan_fingerprint,
     setting_changes,
 )
-from clusters.queries.member_lookup import member_name
-from clusters.queries.objections import OBJECTIONS, adoptable, goal_of
-from clusters.queries.offers import host_offers
+from clusters.queries.member_lookup import resolve_member_name
+from clusters.queries.objections import VALIDATORS, adoptable_members, target_version
+from clusters.queries.offers import host_candidates
 from clusters.queries.previews import PlannedStep, planned_step
-from clusters.queries.replacing import assumed
-from clusters.queries.upgrades import StretchView, way_of
-from clusters.queries.wishes import Question, Wish
+from clusters.queries.replacing import assumed_state
+from clusters.queries.upgrades import ReleaseStepView, release_path
+from clusters.queries.wishes import ChangeContext, ChangeRequest
 
-_NOBODY: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
-_OF_THE_LIST = {Kind.ADD, Kind.REMOVE, Kind.RESIZE, Kind.ALIGN}
-_OF_RELEASES = {Kind.UPGRADE, Kind.DOWNGRADE}
+_EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
+_MEMBERSHIP_KINDS = {
+    OperationKind.ADD,
+    OperationKind.REMOVE,
+    OperationKind.RESIZE,
+    OperationKind.ALIGN,
+}
+_RELEASE_KINDS = {OperationKind.UPGRADE, OperationKind.DOWNGRADE}
 # With fewer members, a single lost disk can be the end of the data.
 _SAFE_SIZE = 3
-_RUNS = {MemberStatus.STARTED, MemberStatus.UNREACHABLE, MemberStatus.CRASH_LOOP}
+_RUNNING_STATUSES = {
+    MemberStatus.STARTED,
+    MemberStatus.UNREACHABLE,
+    MemberStatus.CRASH_LOOP,
+}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,8 +71,8 @@ class MemberChange:
     """A change by what was last seen of the cluster.
 
     `joining` and `leaving` are members, `size` is the number of voters afterwards, and
-    `seconds` is about how long it takes. New members can run on any of the `places`;
-    `newcomers` are not in the definition yet. The members run one release (`runs`), of
+    `seconds` is about how long it takes. New members can run on any of the `get_eligible_hosts`;
+    `allocate_members` are not in the definition yet. The members run one release (`runs`), of
     which `marks` warn, and another one afterwards (`version`); `way` leads there, and
     on to the newest. `fingerprint` identifies the plan that a user confirms.
     """
@@ -67,7 +85,7 @@ class MemberChange:
     joining: tuple[str, ...]
     leaving: tuple[str, ...]
     hosts: tuple[str, ...]
-    ledger: Ledger
+    ledger: FaultTolerance
     seconds: int
     problems: tuple[Problem, ...]
     steps: tuple[PlannedStep, ...]
@@ -76,9 +94,9 @@ class MemberChange:
     newcomers: tuple[MemberSpec, ...] = ()
     request: Mapping[str, Any] = field(default_factory=dict)
     runs: str = ""
-    marks: tuple[Mark, ...] = ()
+    marks: tuple[AdvisoryView, ...] = ()
     version: str = ""
-    way: tuple[StretchView, ...] = ()
+    way: tuple[ReleaseStepView, ...] = ()
     settings: tuple[SettingChange, ...] = ()
     fingerprint: str = ""
 
@@ -87,19 +105,19 @@ class MemberChange:
         """What must be typed to confirm it; most changes need nothing."""
         if any(p.code == BREAKS_QUORUM and p.can_accept for p in self.problems):
             return self.cluster
-        return self.member if self.kind == Kind.REMOVE else ""
+        return self.member if self.kind == OperationKind.REMOVE else ""
 
 
-def member_change(name: str, wish: Wish) -> MemberChange:
+def member_change(name: str, wish: ChangeRequest) -> MemberChange:
     """The plan, with all that stands against it; NotFoundError for strangers."""
     cluster = find_cluster(name)
-    spec, seen = cluster.to_spec(), _seen(cluster)
+    spec, seen = cluster.to_spec(), _observed_members(cluster)
     if wish.member:
-        wish = replace(wish, member=member_name(spec, wish.member))
-    offers = host_offers()
-    facts = facts_of(cluster)
+        wish = replace(wish, member=resolve_member_name(spec, wish.member))
+    offers = host_candidates()
+    facts = observed_facts(cluster)
     db_size = facts.get("db_size") or 0
-    asked = Question(
+    asked = ChangeContext(
         spec=spec,
         change_request=wish,
         observed=seen,
@@ -107,26 +125,26 @@ def member_change(name: str, wish: Wish) -> MemberChange:
         manual_changes=facts.get("by_hand") or {"strangers": [], "missing": []},
         db_size=db_size,
         has_authentication=any(
-            note["code"] in {Code.AUTH_ON, Code.LOGGED_IN}
+            note["code"] in {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}
             for note in facts.get("notes", ())
         ),
     )
-    problems = tuple(OBJECTIONS[wish.kind](asked))
+    problems = tuple(VALIDATORS[wish.kind](asked))
     is_planned = all(problem.can_accept for problem in problems)
-    new, request = _who(asked) if is_planned else ((), _NOBODY)
+    new, request = _build_request(asked) if is_planned else ((), _EMPTY_REQUEST)
     target = replace(spec, members=(*spec.members, *new))
     target = OPERATIONS[wish.kind].target(target, request)
-    is_membership = wish.kind in _OF_THE_LIST
+    is_membership = wish.kind in _MEMBERSHIP_KINDS
     steps: Plan = ()
     if is_planned:
         there = () if is_membership else spec.members
-        lacking = _lacking(asked, target)
-        observed = assumed(target, there, lacking)
+        lacking = _hosts_missing_image(asked, target)
+        observed = assumed_state(target, there, lacking)
         steps = OPERATIONS[wish.kind].planner(target, observed)
-    reserves = ledger(spec, target, seen.serving, steps)
+    reserves = compute_fault_tolerance(spec, target, seen.serving, steps)
     if steps:
         found = quorum_problems(reserves, can_accept=not is_membership)
-        needs_none = wish.kind == Kind.START
+        needs_none = wish.kind == OperationKind.START
         problems += () if needs_none else tuple(found)
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
@@ -145,31 +163,34 @@ def member_change(name: str, wish: Wish) -> MemberChange:
         leaving=(*named, *request["strangers"]) if is_membership else (),
         hosts=tuple(dict.fromkeys(member.host for member in joining)),
         ledger=reserves,
-        seconds=seconds_of(steps, db_size),
+        seconds=estimate_seconds(steps, db_size),
         problems=problems,
         steps=tuple(map(planned_step, steps)),
-        text=render(steps),
-        places=places(spec, offers),
+        text=format_plan(steps),
+        places=get_eligible_hosts(spec, offers),
         newcomers=new,
         request=request,
         settings=setting_changes(spec, request, reserves.after.voters) if steps else (),
         fingerprint=plan_fingerprint(cluster, reserves, result),
-        **(_releases(asked) if wish.kind in _OF_RELEASES else {}),
+        **(_release_fields(asked) if wish.kind in _RELEASE_KINDS else {}),
     )
 
 
-def _releases(asked: Question) -> dict[str, Any]:
-    now, goal = asked.spec.version, goal_of(asked)
-    found = {"way": way_of(now, goal), "marks": marks_of(now)}
+def _release_fields(asked: ChangeContext) -> dict[str, Any]:
+    now, goal = asked.spec.version, target_version(asked)
+    found = {"way": release_path(now, goal), "marks": release_advisories(now)}
     return {"runs": now, "version": goal, **found}
 
 
-def _lacking(asked: Question, target: ClusterSpec) -> tuple[str, ...]:
+def _hosts_missing_image(asked: ChangeContext, target: ClusterSpec) -> tuple[str, ...]:
     """The hosts that must get another release first, as far as it is known. Who has an
     image of somebody's own is not."""
-    if asked.change_request.kind == Kind.CONFIGURE and target.image != asked.spec.image:
+    if (
+        asked.change_request.kind == OperationKind.CONFIGURE
+        and target.image != asked.spec.image
+    ):
         return asked.spec.hosts
-    if asked.change_request.kind not in _OF_RELEASES:
+    if asked.change_request.kind not in _RELEASE_KINDS:
         return ()
     facts = {host: asked.candidates[host].facts for host in asked.spec.hosts}
     return tuple(
@@ -177,13 +198,15 @@ def _lacking(asked: Question, target: ClusterSpec) -> tuple[str, ...]:
     )
 
 
-def _seen(cluster: Cluster) -> Seen:
+def _observed_members(cluster: Cluster) -> ObservedMembers:
     rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
     looks = {row.member.name: row for row in rows if row.member is not None}
     serving = {name for name, row in looks.items() if row.facts.get("serves")}
-    return Seen(
+    return ObservedMembers(
         serving=frozenset(serving),
-        running=frozenset(n for n, row in looks.items() if row.status in _RUNS),
+        running=frozenset(
+            n for n, row in looks.items() if row.status in _RUNNING_STATUSES
+        ),
         lost=frozenset(
             name
             for name, row in looks.items()
@@ -196,41 +219,52 @@ def _seen(cluster: Cluster) -> Seen:
     )
 
 
-def _who(asked: Question) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
+def _build_request(
+    asked: ChangeContext,
+) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Who is new, and what the operation is told."""
-    if asked.change_request.kind == Kind.ALIGN:
-        return _by_hand(asked)
-    if asked.change_request.kind == Kind.CONFIGURE:
+    if asked.change_request.kind == OperationKind.ALIGN:
+        return _align_request(asked)
+    if asked.change_request.kind == OperationKind.CONFIGURE:
         settings = with_settings(asked.spec, asked.change_request.container)
         return (), {
-            **_NOBODY,
-            "members": everybody(asked.spec, asked.observed),
-            "options_then": changed(asked.spec.options, asked.change_request.options),
+            **_EMPTY_REQUEST,
+            "members": get_rollout_order(asked.spec, asked.observed),
+            "options_then": apply_option_changes(
+                asked.spec.options, asked.change_request.options
+            ),
             "container_then": {name: getattr(settings, name) for name in SETTINGS},
         }
-    if asked.change_request.kind in _OF_RELEASES:
+    if asked.change_request.kind in _RELEASE_KINDS:
         then = {
-            "version_then": goal_of(asked),
+            "version_then": target_version(asked),
             "image_then": asked.change_request.image,
         }
-        members = everybody(asked.spec, asked.observed)
-        return (), {**_NOBODY, "members": members, **then, **_copied_first(asked)}
-    new, named = _chosen(asked)
+        members = get_rollout_order(asked.spec, asked.observed)
+        return (), {
+            **_EMPTY_REQUEST,
+            "members": members,
+            **then,
+            **_safety_snapshot(asked),
+        }
+    new, named = _select_members(asked)
     is_small = (
-        asked.change_request.kind == Kind.RESIZE
+        asked.change_request.kind == OperationKind.RESIZE
         and asked.change_request.size < _SAFE_SIZE
     )
-    copied = _copied_first(asked) if is_small else {}
-    return new, {**_NOBODY, "members": named, **copied}
+    copied = _safety_snapshot(asked) if is_small else {}
+    return new, {**_EMPTY_REQUEST, "members": named, **copied}
 
 
-def _copied_first(asked: Question) -> Mapping[str, Any]:
+def _safety_snapshot(asked: ChangeContext) -> Mapping[str, Any]:
     """A store holds nothing that is worth it."""
     is_wanted = not (asked.change_request.no_snapshot or asked.spec.serves)
-    return {"copies_first": CopyFirst.MUST.value} if is_wanted else {}
+    return {"copies_first": SafetySnapshot.MUST.value} if is_wanted else {}
 
 
-def _by_hand(asked: Question) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
+def _align_request(
+    asked: ChangeContext,
+) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Somebody who was announced and never started may start here."""
     strangers, missing = (
         asked.manual_changes["strangers"],
@@ -238,22 +272,26 @@ def _by_hand(asked: Question) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]
     )
     if not asked.change_request.keeps:
         ids = [stranger["id"] for stranger in strangers]
-        return (), {**_NOBODY, "strangers": ids, "again": missing}
-    return adoptable(asked), {**_NOBODY, "members": missing}
+        return (), {**_EMPTY_REQUEST, "strangers": ids, "again": missing}
+    return adoptable_members(asked), {**_EMPTY_REQUEST, "members": missing}
 
 
-def _chosen(asked: Question) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
+def _select_members(
+    asked: ChangeContext,
+) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
     """Who is new, and whom the operation is about. What an earlier change has left
     half-way is finished, or goes."""
     spec, wish = asked.spec, asked.change_request
     if wish.member:
         return (), (wish.member,)
-    if wish.kind not in _OF_THE_LIST:
-        return (), in_turns(spec, asked.observed)
+    if wish.kind not in _MEMBERSHIP_KINDS:
+        return (), get_restart_order(spec, asked.observed)
     left = [member.name for member in spec.peers if not member.counts]
-    more = 1 if wish.kind == Kind.ADD else wish.size - spec.size
+    more = 1 if wish.kind == OperationKind.ADD else wish.size - spec.size
     if more < 0:
-        return (), (*left, *who_leaves(spec, -more, asked.observed))
+        return (), (*left, *choose_members_to_remove(spec, -more, asked.observed))
     new = max(more - len(left), 0)
-    found = newcomers(spec, new, asked.candidates, hosts=wish.hosts, name=wish.name)
+    found = allocate_members(
+        spec, new, asked.candidates, hosts=wish.hosts, name=wish.name
+    )
     return found if new else (), tuple(left[more:])

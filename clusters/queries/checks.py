@@ -11,7 +11,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.models import Check
-from clusters.queries.texts import stored
+from clusters.queries.texts import translate_stored
 
 _DOWNLOADS = frozenset({"image_absent", "dns_image_absent", "binary_absent"})
 
@@ -54,7 +54,7 @@ def check_view(check_id: uuid.UUID) -> CheckView:
     return _view(check)
 
 
-def check_of_plan(check_id: uuid.UUID, fingerprint: str) -> CheckView | None:
+def check_for_plan(check_id: uuid.UUID, fingerprint: str) -> CheckView | None:
     """The same; None when it has expired, or was made for another plan."""
     check = Check.objects.filter(pk=check_id, expires_at__gt=Now()).first()
     if check is None or ClusterSpec.from_json(check.spec).fingerprint() != fingerprint:
@@ -68,8 +68,8 @@ def _view(check: Check) -> CheckView:
             code=line["code"],
             level=line["level"],
             host=line.get("host", ""),
-            text=stored(line["text"]),
-            advice=stored(line.get("advice")),
+            text=translate_stored(line["text"]),
+            advice=translate_stored(line.get("advice")),
             data=line.get("data", {}),
         )
         for line in check.lines

@@ -9,25 +9,30 @@ from django.db.models import Prefetch, QuerySet
 
 from clusters.core.container_settings import SETTINGS
 from clusters.core.errors import NotFoundError
-from clusters.core.releases import Version, advisories
+from clusters.core.releases import Version, get_advisories
 from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Operation
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_warnings import (
     ClusterWarning,
     cluster_warnings,
     storage_state,
 )
-from clusters.queries.next_acts import NextAct, next_acts
+from clusters.queries.next_acts import RecommendedActionView, recommended_actions
 from clusters.queries.texts import translate
-from clusters.queries.verdicts import FRESH, VerdictView, verdict_of, with_state
+from clusters.queries.verdicts import (
+    IS_FRESH,
+    HealthSummaryView,
+    get_health_summary,
+    with_state,
+)
 
 PAGE_SIZE = 50
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Mark:
+class AdvisoryView:
     """Something a person must know of this cluster, on every page of it."""
 
     code: str
@@ -45,8 +50,8 @@ class ClusterRow:
     bootstrap: str
     host_kind: str
     hosts: tuple[str, ...]
-    verdict: VerdictView
-    marks: tuple[Mark, ...]
+    verdict: HealthSummaryView
+    marks: tuple[AdvisoryView, ...]
     hands_off: bool
     serving: int | None
     seen_at: datetime | None
@@ -54,7 +59,7 @@ class ClusterRow:
     operation: str | None
     operation_kind: str | None
     is_held: bool
-    next_act: NextAct | None = None
+    next_act: RecommendedActionView | None = None
     warnings: tuple[ClusterWarning, ...] = ()
 
 
@@ -71,7 +76,7 @@ def cluster_list(
     page = found[:limit]
     busy = active_operations({cluster.name for cluster in page})
     shown = [ClusterRow(**row) for row in row_fields(page, busy)]
-    acts = next_acts({row.name: row.verdict for row in shown}, busy)
+    acts = recommended_actions({row.name: row.verdict for row in shown}, busy)
     advised = tuple(replace(row, next_act=acts.get(row.name)) for row in shown)
     return advised, (page[-1].name if len(found) > limit else None)
 
@@ -88,7 +93,7 @@ def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     rows = Cluster.objects.select_related(
         "observation", "created_by", "snapshot_schedule"
     )
-    rows = rows.annotate(is_fresh=FRESH, **storage_state())
+    rows = rows.annotate(is_fresh=IS_FRESH, **storage_state())
     return rows.prefetch_related(Prefetch("members", members))
 
 
@@ -116,11 +121,11 @@ def find_cluster(name: str) -> Cluster:
 
 
 def active_operations(names: set[str]) -> dict[str, Operation]:
-    rows = Operation.objects.filter(cluster_name__in=names, state__in=ACTIVE)
+    rows = Operation.objects.filter(cluster_name__in=names, state__in=ACTIVE_STATES)
     return {row.cluster_name: row for row in rows}
 
 
-def facts_of(cluster: Cluster) -> Mapping[str, Any]:
+def observed_facts(cluster: Cluster) -> Mapping[str, Any]:
     seen = getattr(cluster, "observation", None)
     return seen.facts if seen else {}
 
@@ -131,12 +136,12 @@ def row_fields(
     """The fields of a ClusterRow for each cluster, with its warnings."""
     warnings = cluster_warnings(clusters, running)
     return [
-        row_of(c, running.get(c.name)) | {"warnings": warnings[c.name]}
+        base_row_fields(c, running.get(c.name)) | {"warnings": warnings[c.name]}
         for c in clusters
     ]
 
 
-def row_of(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
+def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
     seen = getattr(cluster, "observation", None)
     return {
         "name": cluster.name,
@@ -145,10 +150,10 @@ def row_of(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
         "bootstrap": cluster.bootstrap,
         "host_kind": cluster.host_kind,
         "hosts": _hosts(cluster),
-        "verdict": verdict_of(cluster, running),
-        "marks": marks_of(cluster.version),
+        "verdict": get_health_summary(cluster, running),
+        "marks": release_advisories(cluster.version),
         "hands_off": cluster.hands_off,
-        "serving": serving_of(cluster),
+        "serving": serving_count(cluster),
         "seen_at": seen.seen_at if seen else None,
         "created_at": cluster.created_at,
         "operation": str(running.pk) if running else None,
@@ -157,21 +162,21 @@ def row_of(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
     }
 
 
-def serving_of(cluster: Cluster) -> int | None:
+def serving_count(cluster: Cluster) -> int | None:
     """None while it is not known, or was seen too long ago."""
     is_fresh = vars(cluster)["is_fresh"]
-    return facts_of(cluster).get("serving") if is_fresh else None
+    return observed_facts(cluster).get("serving") if is_fresh else None
 
 
 def _hosts(cluster: Cluster) -> tuple[str, ...]:
     return tuple(dict.fromkeys(member.host.name for member in cluster.members.all()))
 
 
-def marks_of(written: str) -> tuple[Mark, ...]:
+def release_advisories(written: str) -> tuple[AdvisoryView, ...]:
     version = Version.parse(written)
     if version is None:
         return ()
     return tuple(
-        Mark(code=a.code, text=translate(a.text), source=a.source)
-        for a in advisories(version)
+        AdvisoryView(code=a.code, text=translate(a.text), source=a.source)
+        for a in get_advisories(version)
     )

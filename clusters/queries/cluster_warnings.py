@@ -35,7 +35,7 @@ class ClusterWarning:
     do: str
 
 
-Found = Iterator[tuple[Cluster, ClusterWarning]]
+WarningIterator = Iterator[tuple[Cluster, ClusterWarning]]
 
 
 def cluster_warnings(
@@ -69,7 +69,7 @@ def _is_being_deleted(operation: Operation | None) -> bool:
 
 def _paused_operations(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
-) -> Found:
+) -> WarningIterator:
     what = say("A paused operation blocks automatic repair and scheduled snapshots.")
     label, do = say("operation paused"), say("Resume or cancel the operation.")
     for cluster in clusters:
@@ -78,7 +78,7 @@ def _paused_operations(
             yield cluster, _warning("operation_paused", label, what, do)
 
 
-def _overdue_backups(clusters: Sequence[Cluster]) -> Found:
+def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:
     scheduled = {str(c.pk): c for c in clusters if hasattr(c, "snapshot_schedule")}
     kept = Snapshot.objects.filter(cluster_uuid__in=scheduled, deleted_at=None)
     newest = dict(kept.values_list("cluster_uuid").annotate(Max("taken_at")))
@@ -105,7 +105,7 @@ def storage_state() -> dict[str, Subquery]:
     }
 
 
-def _storage_problems(clusters: Sequence[Cluster]) -> Found:
+def _storage_problems(clusters: Sequence[Cluster]) -> WarningIterator:
     """What workers have recorded about the snapshot folder, retention and the cap."""
     for cluster in clusters:
         if location := getattr(cluster, "foreign_folder", None):
@@ -117,15 +117,15 @@ def _storage_problems(clusters: Sequence[Cluster]) -> Found:
                 yield cluster, _warning(code, *texts)
 
 
-def _destination_problems(clusters: Sequence[Cluster]) -> Found:
+def _destination_problems(clusters: Sequence[Cluster]) -> WarningIterator:
     for place in Place.objects.all():
         if place.code:
-            yield from _failing(place, clusters)
+            yield from _failing_destination(place, clusters)
         elif place.created_at < timezone.now() - COPY_GRACE:
             yield from _overdue_copies(place, clusters)
 
 
-def _failing(place: Place, clusters: Sequence[Cluster]) -> Found:
+def _failing_destination(place: Place, clusters: Sequence[Cluster]) -> WarningIterator:
     """It affects every cluster that has snapshots or a schedule."""
     what = say(
         "The backup destination {name} is failing. {why}",
@@ -141,7 +141,7 @@ def _failing(place: Place, clusters: Sequence[Cluster]) -> Found:
             yield cluster, found
 
 
-def _overdue_copies(place: Place, clusters: Sequence[Cluster]) -> Found:
+def _overdue_copies(place: Place, clusters: Sequence[Cluster]) -> WarningIterator:
     """A link that is too slow, or a mount that hangs, raises no error."""
     old = Snapshot.objects.filter(
         is_here=True, deleted_at=None, taken_at__lt=timezone.now() - COPY_GRACE

@@ -4,32 +4,32 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from clusters.core.concern import Code
-from clusters.core.dns import zone_lines, zone_of
-from clusters.core.identity import known_id
-from clusters.core.plan.discovery import place_of
-from clusters.core.reached import Reached
+from clusters.core.concern import IssueCode
+from clusters.core.dns import build_zone, zone_lines
+from clusters.core.identity import as_hex_or_empty
+from clusters.core.plan.discovery import get_discovery_target
+from clusters.core.reached import RevisionWatermark
 from clusters.core.spec import ClusterSpec, OldData
 from clusters.core.topology import failures_left, failures_survived, quorum
 from clusters.models import Cluster
 from clusters.queries.cluster_rows import (
     ClusterRow,
     active_operations,
-    facts_of,
     find_cluster,
+    observed_facts,
     row_fields,
-    serving_of,
+    serving_count,
 )
 from clusters.queries.connecting import ContainerAccess, container_access
 from clusters.queries.members import MemberRow, member_rows
-from clusters.queries.next_acts import next_acts
+from clusters.queries.next_acts import recommended_actions
 from clusters.queries.operations import OperationRow, operation_list
 from clusters.queries.outdated import OutdatedView, outdated_view
-from clusters.queries.texts import stored
+from clusters.queries.texts import translate_stored
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class MeetingView:
+class DiscoveryView:
     """How the members of a cluster met; what a mode does not have is empty.
 
     `url` is the discovery URL (v2, public), `token` that of v3; `zone_lines` are the
@@ -85,7 +85,7 @@ class ClusterPage(ClusterRow):
     drift: tuple[str, ...]
     can_align: bool
     outdated: OutdatedView | None
-    meeting: MeetingView
+    meeting: DiscoveryView
     members: tuple[MemberRow, ...]
     operations: tuple[OperationRow, ...]
 
@@ -104,7 +104,7 @@ def cluster_page(name: str) -> ClusterPage:
     (row,) = row_fields([cluster], busy)
     return ClusterPage(
         **row,
-        next_act=next_acts({name: row["verdict"]}, busy).get(name),
+        next_act=recommended_actions({name: row["verdict"]}, busy).get(name),
         generation=cluster.generation,
         replace_after=cluster.replace_after,
         free_space_days=cluster.free_space_days,
@@ -119,19 +119,21 @@ def cluster_page(name: str) -> ClusterPage:
         network=spec.network_name if spec.capabilities.networks else "",
         options=cluster.options,
         accepted=tuple(cluster.accepted),
-        cluster_id=cluster.etcd_id or known_id(spec.predicted_cluster_id()),
+        cluster_id=cluster.etcd_id or as_hex_or_empty(spec.predicted_cluster_id()),
         found_id=_found_id(cluster),
-        went_back=Reached.from_facts(facts_of(cluster)).went_back,
+        went_back=RevisionWatermark.from_facts(observed_facts(cluster)).went_back,
         quorum=quorum(cluster.size),
-        failures_survived=_survives(cluster),
+        failures_survived=_failures_tolerated(cluster),
         endpoints=endpoints,
         etcdctl=_etcdctl(endpoints),
         from_containers=container_access(spec, endpoints),
         serves=spec.serves,
-        drift=tuple(stored(line) for line in facts_of(cluster).get("drift", ())),
-        can_align=any((facts_of(cluster).get("by_hand") or {}).values()),
-        outdated=outdated_view(facts_of(cluster), cluster.generation),
-        meeting=meeting_of(spec),
+        drift=tuple(
+            translate_stored(line) for line in observed_facts(cluster).get("drift", ())
+        ),
+        can_align=any((observed_facts(cluster).get("by_hand") or {}).values()),
+        outdated=outdated_view(observed_facts(cluster), cluster.generation),
+        meeting=build_discovery_view(spec),
         members=members,
         operations=operation_list(cluster_name=name, limit=20)[0],
     )
@@ -139,13 +141,15 @@ def cluster_page(name: str) -> ClusterPage:
 
 def _found_id(cluster: Cluster) -> str:
     """Empty as soon as it was accepted, also before the next look."""
-    found = str(facts_of(cluster).get("found_id", ""))
+    found = str(observed_facts(cluster).get("found_id", ""))
     return found if found != cluster.etcd_id else ""
 
 
 def _endpoints(spec: ClusterSpec, members: tuple[MemberRow, ...]) -> tuple[str, ...]:
     """Those of the voters, without ports that others answer at."""
-    taken = {member.name for member in members if member.cause == Code.FOREIGN_PROCESS}
+    taken = {
+        member.name for member in members if member.cause == IssueCode.FOREIGN_PROCESS
+    }
     return tuple(spec.endpoint(m) for m in spec.voters if m.name not in taken)
 
 
@@ -155,10 +159,10 @@ def _etcdctl(endpoints: tuple[str, ...]) -> str:
     return f"etcdctl --endpoints={','.join(endpoints)} member list -w table"
 
 
-def meeting_of(spec: ClusterSpec) -> MeetingView:
+def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:
     ticket = spec.ticket
-    return MeetingView(
-        place=place_of(spec),
+    return DiscoveryView(
+        place=get_discovery_target(spec),
         store=ticket.store,
         url=ticket.url,
         token=ticket.token,
@@ -167,13 +171,13 @@ def meeting_of(spec: ClusterSpec) -> MeetingView:
         service_name=ticket.service_name,
         dns=ticket.dns,
         name_servers=ticket.name_servers,
-        zone_lines=zone_lines(zone_of(spec)) if ticket.domain else (),
+        zone_lines=zone_lines(build_zone(spec)) if ticket.domain else (),
     )
 
 
-def _survives(cluster: Cluster) -> int:
+def _failures_tolerated(cluster: Cluster) -> int:
     """More failures, as it is now; while that is not known, as it was asked."""
-    serving = serving_of(cluster)
+    serving = serving_count(cluster)
     if serving is None:
         return failures_survived(cluster.size)
     return failures_left(cluster.size, serving)

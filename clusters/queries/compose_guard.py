@@ -11,7 +11,7 @@ import yaml
 
 from clusters.core.compose.notes import FIELD
 from clusters.core.compose.pasting import UNREADABLE
-from clusters.core.compose.shape import DEEPEST, MOST_VALUES
+from clusters.core.compose.shape import MAX_DEPTH, MAX_VALUES
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, quote, say
 
@@ -20,13 +20,13 @@ _KNOWN_TAGS = frozenset(
     TAGS + name
     for name in ("str", "bool", "int", "float", "timestamp", "null", "map", "seq")
 )
-_MOST_ANCHORS = 1000
-CURLY = "“”„‟«»\u2018\u2019"
+_MAX_ANCHORS = 1000
+CURLY_QUOTES = "“”„‟«»\u2018\u2019"
 _TAB = re.compile(r"\n *\t")
 
 
 @dataclass(slots=True)
-class _Open:
+class _OpenCollection:
     """A collection that is being read: how large and deep it is up to now."""
 
     is_mapping: bool
@@ -38,22 +38,22 @@ class _Open:
 
 
 @dataclass(frozen=True, slots=True)
-class Slip:
+class CurlyQuotedValue:
     """A value that begins with a typographic quotation mark, and where it stands."""
 
     value: str
     reason: Text
 
 
-class Guard:
+class YamlGuard:
     """Refuses what is too large, too deep, or certainly meant otherwise."""
 
     def __init__(self, text: str) -> None:
         self.text = text
-        self.open: list[_Open] = []
+        self.open: list[_OpenCollection] = []
         self.anchors: dict[str, tuple[int, int]] = {}
         self.mark: Any = None
-        self.curly_quoted: list[Slip] = []
+        self.curly_quoted: list[CurlyQuotedValue] = []
         self._has_unreadable = UNREADABLE in text
 
     def check_event(self, event: yaml.Event) -> None:
@@ -64,7 +64,9 @@ class Guard:
             case yaml.MappingStartEvent() | yaml.SequenceStartEvent():
                 self._check_key(None)
                 is_mapping = isinstance(event, yaml.MappingStartEvent)
-                self.open.append(_Open(is_mapping=is_mapping, anchor=event.anchor))
+                self.open.append(
+                    _OpenCollection(is_mapping=is_mapping, anchor=event.anchor)
+                )
                 if event.anchor:
                     self.anchors.pop(event.anchor, None)
                 self._check_depth(len(self.open))
@@ -78,7 +80,7 @@ class Guard:
             case yaml.AliasEvent():
                 self._check_key(None)
                 if event.anchor not in self.anchors:
-                    self._fail(_nothing_yet(str(event.anchor)))
+                    self._fail(_undefined_alias(str(event.anchor)))
                 self._add(*self.anchors[event.anchor], None)
             case _:
                 return
@@ -90,19 +92,23 @@ class Guard:
         if self._has_unreadable:
             found = self.text.find(UNREADABLE, start.index, end.index)
             if found >= 0:
-                refuse_line(self.text.count("\n", 0, found), _NOT_UTF8)
+                raise_line_error(self.text.count("\n", 0, found), _NOT_UTF8)
         if event.style is not None:
             return
-        if event.value[:1] in CURLY and event.value:
+        if event.value[:1] in CURLY_QUOTES and event.value:
             words = say(
                 "YAML does not treat {mark} as a quotation mark. Use \" or '.",
                 mark=event.value[0],
             )
-            self.curly_quoted.append(Slip(event.value, at(self.mark, words)))
+            self.curly_quoted.append(
+                CurlyQuotedValue(event.value, with_position(self.mark, words))
+            )
         if start.line != end.line:
             tab = _TAB.search(self.text, start.index, end.index)
             if tab is not None:
-                refuse_line(self.text.count("\n", 0, tab.start()) + 1, TABBED)
+                raise_line_error(
+                    self.text.count("\n", 0, tab.start()) + 1, TAB_INDENT_ERROR
+                )
 
     def _check_key(self, value: str | None) -> None:
         """Keys are scalars, and none comes twice."""
@@ -122,20 +128,18 @@ class Guard:
     def _add(self, size: int, depth: int, anchor: str | None) -> None:
         if anchor:
             self.anchors[anchor] = (size, depth)
-            if len(self.anchors) > _MOST_ANCHORS:
-                self._fail(say("More than {most} anchors.", most=_MOST_ANCHORS))
+            if len(self.anchors) > _MAX_ANCHORS:
+                self._fail(say("More than {most} anchors.", most=_MAX_ANCHORS))
         if self.open:
             self.open[-1].size += size
             self.open[-1].depth = max(self.open[-1].depth, depth)
             self._check_depth(len(self.open) + depth)
-        if size > MOST_VALUES or any(
-            part.size > MOST_VALUES for part in self.open[-1:]
-        ):
-            self._fail(say("More than {most} values.", most=MOST_VALUES))
+        if size > MAX_VALUES or any(part.size > MAX_VALUES for part in self.open[-1:]):
+            self._fail(say("More than {most} values.", most=MAX_VALUES))
 
     def _check_depth(self, depth: int) -> None:
-        if depth > DEEPEST:
-            self._fail(say("More than {most} levels.", most=DEEPEST))
+        if depth > MAX_DEPTH:
+            self._fail(say("More than {most} levels.", most=MAX_DEPTH))
 
     def _check_tag(self, event: yaml.Event) -> None:
         """Compose passes over tags that begin with one `!`; so does the loader."""
@@ -144,24 +148,24 @@ class Guard:
             self._fail(say("The tag {tag} is not supported.", tag=quote(tag, 80)))
 
     def _fail(self, why: Text) -> NoReturn:
-        refuse("compose_not_yaml", at(self.mark, why))
+        raise_compose_error("compose_not_yaml", with_position(self.mark, why))
 
 
-TABBED = say("Indented with a tab. YAML allows spaces only.")
+TAB_INDENT_ERROR = say("Indented with a tab. YAML allows spaces only.")
 _NOT_UTF8 = say("Not valid UTF-8. Save the file as UTF-8.")
 
 
-def refuse(code: str, text: Text) -> NoReturn:
+def raise_compose_error(code: str, text: Text) -> NoReturn:
     raise SpecError([Problem(field=FIELD, code=code, text=text)])
 
 
-def refuse_line(number: int, reason: Text) -> NoReturn:
+def raise_line_error(number: int, reason: Text) -> NoReturn:
     """`number` counts from 0, as marks do."""
     words = say("Line {line}: {reason}", line=number + 1, reason=reason)
-    refuse("compose_not_yaml", words)
+    raise_compose_error("compose_not_yaml", words)
 
 
-def at(mark: Any, reason: Text) -> Text:
+def with_position(mark: Any, reason: Text) -> Text:
     return say(
         "Line {line}, column {column}: {reason}",
         line=mark.line + 1 if mark else 1,
@@ -170,5 +174,5 @@ def at(mark: Any, reason: Text) -> Text:
     )
 
 
-def _nothing_yet(anchor: str) -> Text:
+def _undefined_alias(anchor: str) -> Text:
     return say("The alias *{anchor} has no anchor before it.", anchor=quote(anchor, 80))

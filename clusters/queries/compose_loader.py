@@ -5,18 +5,18 @@ from typing import Any
 
 import yaml
 
-from clusters.core.compose.numbers import as_compose_writes
-from clusters.queries.compose_guard import TAGS, Guard
+from clusters.core.compose.numbers import format_plain_scalar
+from clusters.queries.compose_guard import TAGS, YamlGuard
 
 _RESET = "!reset"
 
 
-class Loader(yaml.SafeLoader):
+class ComposeLoader(yaml.SafeLoader):
     """Texts, yes and no, nothing, and merge keys; no other kind of value."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
-        self.guard = Guard(text)
+        self.guard = YamlGuard(text)
 
     def get_event(self) -> Any:
         event = super().get_event()  # type: ignore[no-untyped-call]  # as PyYAML has it
@@ -61,11 +61,11 @@ class Loader(yaml.SafeLoader):
         return node
 
 
-def _number(loader: Loader, node: yaml.ScalarNode) -> str:
-    return as_compose_writes(str(loader.construct_scalar(node)))
+def _number(loader: ComposeLoader, node: yaml.ScalarNode) -> str:
+    return format_plain_scalar(str(loader.construct_scalar(node)))
 
 
-def _tagged(loader: Loader, _: str, node: yaml.Node) -> Any:
+def _tagged(loader: ComposeLoader, _: str, node: yaml.Node) -> Any:
     """`!override` tells how files are put together; here is one alone."""
     if isinstance(node, yaml.MappingNode):
         return loader.construct_mapping(node, deep=True)
@@ -74,16 +74,16 @@ def _tagged(loader: Loader, _: str, node: yaml.Node) -> Any:
     return loader.construct_scalar(node)  # type: ignore[arg-type]  # nothing else is
 
 
-Loader.yaml_implicit_resolvers = {}
+ComposeLoader.yaml_implicit_resolvers = {}
 for _tag, _pattern, _first in (
     ("bool", r"true|True|TRUE|false|False|FALSE", "tTfF"),
     ("null", r"~|null|Null|NULL|", ["~", "n", "N", ""]),
     ("merge", r"<<", "<"),
     ("int", r"[-+]?\.?[0-9].*", "-+.0123456789"),
 ):
-    Loader.add_implicit_resolver(
+    ComposeLoader.add_implicit_resolver(
         TAGS + _tag, re.compile(rf"^(?:{_pattern})$"), list(_first)
     )
 for _tag in ("int", "float", "timestamp"):
-    Loader.add_constructor(TAGS + _tag, _number)
-Loader.add_multi_constructor("!", _tagged)
+    ComposeLoader.add_constructor(TAGS + _tag, _number)
+ComposeLoader.add_multi_constructor("!", _tagged)

@@ -7,56 +7,68 @@ program may well have them.
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from clusters.core.compose.keys import READ
-from clusters.core.compose.notes import Notes
-from clusters.core.compose.services import Kind, kind_of
+from clusters.core.compose.keys import HANDLED_KEYS
+from clusters.core.compose.notes import ImportNotes
+from clusters.core.compose.services import ServiceKind, classify_service
 from clusters.core.compose.shape import read_services
-from clusters.queries.compose_guard import CURLY, Slip, refuse
+from clusters.queries.compose_guard import (
+    CURLY_QUOTES,
+    CurlyQuotedValue,
+    raise_compose_error,
+)
 
 
-def refuse_slips(
-    document: Mapping[str, Any], slips: Sequence[Slip], repository: str
+def reject_curly_quotes(
+    document: Mapping[str, Any], slips: Sequence[CurlyQuotedValue], repository: str
 ) -> None:
     """SpecError for the first of them that etcd, or the file as a whole, depends on."""
     if not slips:
         return
-    used = {*document, *_told_to_etcd(document, repository)}
+    used = {*document, *_etcd_service_strings(document, repository)}
     for slip in slips:
         if slip.value in used:
-            refuse("compose_not_yaml", slip.reason)
+            raise_compose_error("compose_not_yaml", slip.reason)
 
 
-def _told_to_etcd(document: Mapping[str, Any], repository: str) -> Iterator[str]:
-    for name, body in read_services(document, Notes()).items():
+def _etcd_service_strings(
+    document: Mapping[str, Any], repository: str
+) -> Iterator[str]:
+    for name, body in read_services(document, ImportNotes()).items():
         # Known by what was meant: the mark may stand in the name of its image.
-        if kind_of(name, _meant(body), repository) != Kind.OTHER:
+        if (
+            classify_service(name, _strip_curly_quotes(body), repository)
+            != ServiceKind.OTHER
+        ):
             yield name
-            told = READ - {"labels"}  # these are for people and other programs
-            yield from _texts({k: value for k, value in body.items() if k in told})
+            told = HANDLED_KEYS - {"labels"}  # these are for people and other programs
+            yield from _strings({k: value for k, value in body.items() if k in told})
 
 
-def _texts(value: object) -> Iterator[str]:
+def _strings(value: object) -> Iterator[str]:
     match value:
         case str():
             yield value
         case Mapping():
             for key, inner in value.items():
                 yield str(key)
-                yield from _texts(inner)
+                yield from _strings(inner)
         case list():
             for inner in value:
-                yield from _texts(inner)
+                yield from _strings(inner)
         case _:
             return
 
 
-def _meant(value: Any) -> Any:
+def _strip_curly_quotes(value: Any) -> Any:
     match value:
         case str():
-            return value.strip(CURLY)
+            return value.strip(CURLY_QUOTES)
         case Mapping():
-            return {str(k).strip(CURLY): _meant(inner) for k, inner in value.items()}
+            return {
+                str(k).strip(CURLY_QUOTES): _strip_curly_quotes(inner)
+                for k, inner in value.items()
+            }
         case list():
-            return [_meant(inner) for inner in value]
+            return [_strip_curly_quotes(inner) for inner in value]
         case _:
             return value

@@ -7,45 +7,55 @@ import yaml
 
 from clusters.core.compose.pasting import UNREADABLE
 from clusters.core.text import Text, quote, say
-from clusters.queries.compose_guard import TABBED, TAGS, at, refuse, refuse_line
-from clusters.queries.compose_loader import Loader
-from clusters.queries.compose_quotes import refuse_slips
+from clusters.queries.compose_guard import (
+    TAB_INDENT_ERROR,
+    TAGS,
+    raise_compose_error,
+    raise_line_error,
+    with_position,
+)
+from clusters.queries.compose_loader import ComposeLoader
+from clusters.queries.compose_quotes import reject_curly_quotes
 
-LARGEST = 256 * 1024
+MAX_COMPOSE_SIZE = 256 * 1024
 # As the file may lie on disk: with four bytes a letter, and a mark before them.
-MOST_BYTES = 4 * LARGEST + 4
+MAX_FILE_BYTES = 4 * MAX_COMPOSE_SIZE + 4
 _PLAIN_KEY = re.compile(r"[a-z][a-z0-9_-]*")
-_NOT_TEXTS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+_YAML_KEYWORDS = frozenset(
+    {"y", "n", "yes", "no", "on", "off", "true", "false", "null"}
+)
 
 
-def read_text(text: str, repository: str = "") -> dict[str, Any]:
+def load_compose(text: str, repository: str = "") -> dict[str, Any]:
     """The document; SpecError says at which line and column it can not be read.
 
     Numbers are texts, as Compose hands them to a container. `repository` is where this
     panel's image comes from: by it, too, etcd's services are known.
     """
-    if len(text.encode(errors="replace")) > LARGEST:
-        words = say("The file is larger than {most} KiB.", most=LARGEST // 1024)
-        refuse("compose_too_large", words)
+    if len(text.encode(errors="replace")) > MAX_COMPOSE_SIZE:
+        words = say(
+            "The file is larger than {most} KiB.", most=MAX_COMPOSE_SIZE // 1024
+        )
+        raise_compose_error("compose_too_large", words)
     try:
-        loader = Loader(text)
+        loader = ComposeLoader(text)
         document = loader.get_single_data()
     except yaml.MarkedYAMLError as error:
-        refuse("compose_not_yaml", _where(text, error))
+        raise_compose_error("compose_not_yaml", _describe_error(text, error))
     except yaml.reader.ReaderError as error:
         line = text.count("\n", 0, error.position) + 1
         words = say("Line {line} has a character that YAML does not allow.", line=line)
-        refuse("compose_not_yaml", words)
+        raise_compose_error("compose_not_yaml", words)
     if not isinstance(document, dict):
-        refuse(
+        raise_compose_error(
             "compose_invalid",
             say("This is not a Compose file: it is not a YAML mapping."),
         )
-    refuse_slips(document, loader.guard.curly_quoted, repository)
+    reject_curly_quotes(document, loader.guard.curly_quoted, repository)
     return document
 
 
-def write_text(document: dict[str, Any], comments: tuple[str, ...] = ()) -> str:
+def dump_compose(document: dict[str, Any], comments: tuple[str, ...] = ()) -> str:
     """The file, with every text in quotes: no reader takes one for anything else."""
     body = yaml.dump(
         document,
@@ -60,12 +70,12 @@ def write_text(document: dict[str, Any], comments: tuple[str, ...] = ()) -> str:
     return "".join(f"# {line}\n" for line in comments) + body
 
 
-def _where(text: str, error: yaml.MarkedYAMLError) -> Text:
+def _describe_error(text: str, error: yaml.MarkedYAMLError) -> Text:
     mark: Any = error.problem_mark or error.context_mark
     line = (text.split("\n")[mark.line :] or [""])[0] if mark else ""
     if "\t" in line[: len(line) - len(line.lstrip())]:
-        refuse_line(mark.line, TABBED)
-    return at(mark, quote(str(error.problem or error.context), 200))
+        raise_line_error(mark.line, TAB_INDENT_ERROR)
+    return with_position(mark, quote(str(error.problem or error.context), 200))
 
 
 class _Dumper(yaml.SafeDumper):
@@ -77,7 +87,7 @@ class _Dumper(yaml.SafeDumper):
     def represent_mapping(self, *args: Any, **options: Any) -> yaml.MappingNode:
         node = super().represent_mapping(*args, **options)
         for key, _ in node.value:
-            if _PLAIN_KEY.fullmatch(key.value) and key.value not in _NOT_TEXTS:
+            if _PLAIN_KEY.fullmatch(key.value) and key.value not in _YAML_KEYWORDS:
                 key.style = None
         return node
 

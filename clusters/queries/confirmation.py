@@ -8,7 +8,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from clusters.core.ledger import Ledger
+from clusters.core.ledger import FaultTolerance
 from clusters.core.option_input import format_option
 from clusters.core.options import OPTIONS
 from clusters.core.request_fields import CONTAINER_FIELDS
@@ -48,7 +48,9 @@ def setting_changes(
     )
 
 
-def plan_fingerprint(cluster: Cluster, ledger: Ledger, plan: Mapping[str, Any]) -> str:
+def plan_fingerprint(
+    cluster: Cluster, ledger: FaultTolerance, plan: Mapping[str, Any]
+) -> str:
     """Differs when the cluster, its fault tolerance or the planned result does."""
     parts = [str(cluster.pk), cluster.generation, asdict(ledger), dict(plan)]
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:32]

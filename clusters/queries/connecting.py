@@ -2,10 +2,14 @@
 
 from dataclasses import dataclass
 
-from clusters.core.compose.pictures import looks_like_etcd, read_picture
-from clusters.core.joining import joining, needs_host_network, sharing
+from clusters.core.compose.pictures import looks_like_etcd, parse_service_image
+from clusters.core.joining import (
+    host_network_snippet,
+    join_network_snippet,
+    needs_host_network,
+)
 from clusters.core.spec import CLIENT_PORT, ClusterSpec
-from clusters.queries.compose_text import write_text
+from clusters.queries.compose_text import dump_compose
 
 # What a service is called in lines that are for nobody's file yet.
 APP = "app"
@@ -41,10 +45,12 @@ def container_access(
             network=spec.network_name,
             urls=tuple(spec.client_url(member) for member in spec.voters),
             aliases=tuple(f"http://{alias}:{CLIENT_PORT}" for alias in known),
-            compose=write_text(joining(spec.network_name, {APP: ()})),
+            compose=dump_compose(join_network_snippet(spec.network_name, {APP: ()})),
             etcdctl=_etcdctl(spec),
         )
-    lines = write_text(sharing([APP])) if needs_host_network(spec) else ""
+    lines = (
+        dump_compose(host_network_snippet([APP])) if needs_host_network(spec) else ""
+    )
     return ContainerAccess(
         network="",
         urls=tuple(f"http://{endpoint}" for endpoint in endpoints),
@@ -56,6 +62,6 @@ def container_access(
 
 def _etcdctl(spec: ClusterSpec) -> str:
     """Official images have etcdctl, and copies of them; of others it is not known."""
-    if spec.image and not looks_like_etcd(read_picture(spec.image)):
+    if spec.image and not looks_like_etcd(parse_service_image(spec.image)):
         return ""
     return f"docker exec {spec.instance(spec.voters[0])} etcdctl put hello world"

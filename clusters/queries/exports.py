@@ -4,16 +4,16 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from textwrap import wrap
 
-from clusters.core.commands import commands_of
-from clusters.core.compose.writing import compose_of, start_line
-from clusters.core.dns import client_records, zone_lines, zone_of
+from clusters.core.commands import export_commands
+from clusters.core.compose.writing import compose_up_command, export_compose
+from clusters.core.dns import build_zone, client_records, zone_lines
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.core.units import units_of
+from clusters.core.units import export_units
 from clusters.models import Cluster
-from clusters.queries.compose_text import write_text
-from clusters.queries.offers import host_offers
+from clusters.queries.compose_text import dump_compose
+from clusters.queries.offers import host_candidates
 from clusters.queries.texts import translate
 
 # Where a cluster has no domain of its own; nobody else can have names below it.
@@ -42,7 +42,7 @@ class Export:
         return "\n".join(f"# {name}\n{text}" for name, text in self.files)
 
 
-def export(name: str, written: str) -> Export:
+def export_cluster(name: str, written: str) -> Export:
     """The cluster as `compose`, `commands`, `systemd` or `zone`."""
     if written not in FORMATS:
         text = say("Choose one of: {names}.", names=", ".join(FORMATS))
@@ -62,22 +62,22 @@ def export(name: str, written: str) -> Export:
 
 
 def _repository(spec: ClusterSpec) -> str:
-    offer = host_offers().get(spec.hosts[0])
+    offer = host_candidates().get(spec.hosts[0])
     return offer.image_repository if offer else ""
 
 
 def _compose(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
     """One file for each engine: a Compose file is for one."""
     if len(spec.hosts) == 1:
-        comments = _comments(spec, start_line(spec))
-        text = write_text(compose_of(spec, repository=repository), comments)
+        comments = _comments(spec, compose_up_command(spec))
+        text = dump_compose(export_compose(spec, repository=repository), comments)
         return (("compose.yml", text),)
     return tuple(
         (
             f"compose.{host}.yml",
-            write_text(
-                compose_of(spec, repository=repository, host=host),
-                _comments(spec, start_line(spec, f"compose.{host}.yml")),
+            dump_compose(
+                export_compose(spec, repository=repository, host=host),
+                _comments(spec, compose_up_command(spec, f"compose.{host}.yml")),
             ),
         )
         for host in spec.hosts
@@ -108,18 +108,18 @@ def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
 
 
 def _commands(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
-    lines = commands_of(spec, repository=repository)
+    lines = export_commands(spec, repository=repository)
     return ((f"{spec.name}.sh", "\n".join(lines) + "\n"),)
 
 
 def _systemd(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
-    return tuple(units_of(spec, repository=repository).items())
+    return tuple(export_units(spec, repository=repository).items())
 
 
 def _zone(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:  # noqa: ARG001 (as every writer)
     """The records of its domain. A cluster without one gets those by which clients
     find the members, at the addresses and ports that the hosts publish."""
-    zone = zone_of(spec)
+    zone = build_zone(spec)
     if zone.domain:
         lines = zone_lines(zone)
         return ((f"{zone.domain}.zone", "\n".join(lines) + "\n"),)

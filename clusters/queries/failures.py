@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from django.db.models import Count, Exists, OuterRef, Window
 
 from clusters.models import Operation
-from clusters.models.operation import FAILURES
+from clusters.models.operation import FAILED_STATES
 from clusters.queries.operations import OperationRow, operation_row
 
-SHOWN = 20
+DEFAULT_LIMIT = 20
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -23,12 +23,12 @@ class Failures:
         return self.count - len(self.rows)
 
 
-def open_failures(limit: int = SHOWN) -> Failures:
+def open_failures(limit: int = DEFAULT_LIMIT) -> Failures:
     """One a cluster: of its operations the newest counts."""
     newer = Operation.objects.filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
     )
-    rows = Operation.objects.filter(state__in=FAILURES, dismissed_at=None)
+    rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
     rows = rows.exclude(Exists(newer)).annotate(count=Window(Count("pk")))
     found = list(rows.order_by("-finished_at", "-pk")[:limit])
     count: int = found[0].count if found else 0

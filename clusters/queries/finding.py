@@ -4,11 +4,11 @@ import re
 import uuid
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.snapshots import Reason
+from clusters.core.snapshots import SnapshotReason
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
 
-_BEGINNING = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
+_ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
 
 def find_operation(written: str) -> uuid.UUID:
@@ -16,9 +16,9 @@ def find_operation(written: str) -> uuid.UUID:
 
     A cluster's name stands for its newest operation: the running one, if there is one.
     """
-    found = _beginning_with(written.lower())
+    found = _operations_with_prefix(written.lower())
     if len(found) > 1:
-        raise _refusal(
+        raise _operation_error(
             say(
                 "Several operation IDs begin with {id}. Enter more characters.",
                 id=written,
@@ -29,7 +29,7 @@ def find_operation(written: str) -> uuid.UUID:
         newest = named.order_by("-created_at", "-pk")
         found = list(newest.values_list("pk", flat=True)[:1])
     if not found:
-        raise _refusal(
+        raise _operation_error(
             say("There is no operation {id}, and no cluster of that name.", id=written)
         )
     return found[0]
@@ -38,7 +38,7 @@ def find_operation(written: str) -> uuid.UUID:
 def find_snapshot(written: str, *, by_cluster: bool = True) -> uuid.UUID:
     """The same for snapshots: a cluster's name stands for its newest one."""
     kept = Snapshot.objects.filter(deleted_at=None)
-    begins = _BEGINNING.fullmatch(written.lower())
+    begins = _ID_PREFIX.fullmatch(written.lower())
     rows = kept.filter(pk__startswith=written.lower()) if begins else kept.none()
     found = list(rows.values_list("pk", flat=True)[:2])
     if not found and by_cluster:
@@ -64,7 +64,9 @@ def _newest_snapshot(name: str) -> list[uuid.UUID]:
     rows = own.values_list("pk", "manifest__reason")
     found = [
         pk
-        for pk, _ in sorted(rows, key=lambda row: row[1] == Reason.BEFORE_RESTORE)[:1]
+        for pk, _ in sorted(
+            rows, key=lambda row: row[1] == SnapshotReason.BEFORE_RESTORE
+        )[:1]
     ]
     if not found and (other := named.first()):
         text = say(
@@ -77,13 +79,13 @@ def _newest_snapshot(name: str) -> list[uuid.UUID]:
     return found
 
 
-def _beginning_with(written: str) -> list[uuid.UUID]:
-    if not _BEGINNING.fullmatch(written):
+def _operations_with_prefix(written: str) -> list[uuid.UUID]:
+    if not _ID_PREFIX.fullmatch(written):
         return []
     rows = Operation.objects.filter(pk__startswith=written)
     return list(rows.values_list("pk", flat=True)[:2])
 
 
-def _refusal(text: Text) -> SpecError:
+def _operation_error(text: Text) -> SpecError:
     problem = Problem(field="operation", code="no_such_operation", text=text)
     return SpecError([problem])

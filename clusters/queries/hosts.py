@@ -8,14 +8,14 @@ from django.db.models import Count
 
 from clusters.core.drafting import default_version
 from clusters.core.observed import HostFacts
-from clusters.core.request import HostOffer
+from clusters.core.request import HostCandidate
 from clusters.core.sizes import DISK_NEEDED
 from clusters.core.spec import HostKind
 from clusters.models import Host, Operation
 from clusters.queries.texts import translate
 
 # Below this share of its size a disk is low, or without room for so many members.
-_LOW, _ROOM = 0.1, 3
+_LOW_DISK_FRACTION, _MIN_MEMBER_CAPACITY = 0.1, 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -62,7 +62,10 @@ class HostView:
         """Nearly full, or without room for the next cluster."""
         if self.disk_free is None or self.room is None:
             return False
-        return self.room < _ROOM or self.disk_free < (self.disk_size or 0) * _LOW
+        return (
+            self.room < _MIN_MEMBER_CAPACITY
+            or self.disk_free < (self.disk_size or 0) * _LOW_DISK_FRACTION
+        )
 
     @property
     def disk_used(self) -> int:
@@ -86,7 +89,7 @@ def host_views(rows: Iterable[Host]) -> tuple[HostView, ...]:
     return tuple(_view(host) for host in rows)
 
 
-def hosts_of(operation: Operation) -> tuple[str, ...]:
+def operation_hosts(operation: Operation) -> tuple[str, ...]:
     """The hosts that a create was given or that were chosen; none for other kinds."""
     return tuple(dict.fromkeys(operation.request.get("hosts", ())))
 
@@ -94,7 +97,7 @@ def hosts_of(operation: Operation) -> tuple[str, ...]:
 def _view(host: Host) -> HostView:
     seen = getattr(host, "observation", None)
     facts = HostFacts.from_json(seen.facts) if seen else None
-    offer = HostOffer(name=host.name, kind=HostKind(host.kind), facts=facts)
+    offer = HostCandidate(name=host.name, kind=HostKind(host.kind), facts=facts)
     shown = facts or HostFacts(usable=False)
     return HostView(
         name=host.name,

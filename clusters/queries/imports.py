@@ -5,27 +5,27 @@ from dataclasses import dataclass, replace
 
 from clusters.core.compose.dotenv import FIELD as ENV_FILE
 from clusters.core.compose.dotenv import read_env_file, write_env_file
-from clusters.core.compose.environment import supply
-from clusters.core.compose.notes import FIELD, Line
-from clusters.core.compose.pasting import plain, without_fences
-from clusters.core.compose.reading import ComposeReading, read_compose
+from clusters.core.compose.environment import apply_env_values
+from clusters.core.compose.notes import FIELD, ImportNote
+from clusters.core.compose.pasting import normalize_text, without_fences
+from clusters.core.compose.reading import ComposeImportResult, read_compose
 from clusters.core.compose.tickets import (
     TokenChoice,
     needs_renewal,
-    settle_subnet,
-    settle_token,
+    resolve_subnet,
+    resolve_token,
 )
-from clusters.core.default_host import best_host
+from clusters.core.default_host import choose_default_host
 from clusters.core.errors import Problem, SpecError
-from clusters.core.joining import joining
+from clusters.core.joining import join_network_snippet
 from clusters.core.names import network_name
-from clusters.core.request import ClusterRequest, Places, capabilities_of
+from clusters.core.request import ClusterRequest, DiscoveryResources, capabilities_of
 from clusters.core.text import say
 from clusters.core.version_choice import resolve_version
 from clusters.models import DiscoveryToken
 from clusters.models.discovery_token import TokenState
-from clusters.queries.compose_text import LARGEST, read_text, write_text
-from clusters.queries.surroundings import Surroundings, surroundings
+from clusters.queries.compose_text import MAX_COMPOSE_SIZE, dump_compose, load_compose
+from clusters.queries.surroundings import ProvisioningEnvironment, load_environment
 from clusters.queries.texts import translate
 
 
@@ -43,7 +43,7 @@ class ImportView:
 
     `request` is None when `problems` stop it. `needs_renewal`: the token in the file
     can not be kept. `volumes` are the names of the volumes that will be made.
-    `joining` are lines for the file, with which the programs beside etcd reach the
+    `join_network_snippet` are lines for the file, with which the programs beside etcd reach the
     cluster; empty when they need none.
     `needed` is the `.env` again with nothing but the variables that were needed.
     """
@@ -70,22 +70,22 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     discovery: str = TokenChoice.KEEP,
     env_file: str = "",
     service: str = "",
-    around: Surroundings | None = None,
+    around: ProvisioningEnvironment | None = None,
 ) -> ImportView:
     """Read a file for these hosts. What is wrong with it is in the view.
 
     `env_file` is the text of the `.env` beside it, of which etcd's services take what
     they ask for; the rest is forgotten here.
     """
-    around = around or surroundings()
+    around = around or load_environment()
     used: Mapping[str, str] = {}
-    named = hosts or (best_host(around.offers.values()),)
+    named = hosts or (choose_default_host(around.offers.values()),)
     chosen = [around.offers[host] for host in named if host in around.offers]
     repository = next((offer.image_repository for offer in chosen), "")
     try:
         document, used = _document(text, env_file, repository)
     except SpecError as error:
-        reading = ComposeReading(request=None, problems=error.problems)
+        reading = ComposeImportResult(request=None, problems=error.problems)
     else:
         reading = read_compose(
             document,
@@ -95,9 +95,9 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             service=service,
             capabilities=capabilities_of(chosen),
         )
-    spent = _used(reading)
-    reading = settle_subnet(reading, around.places)
-    request, problems = _settled(reading, discovery, around.places, spent)
+    spent = _used_tokens(reading)
+    reading = resolve_subnet(reading, around.places)
+    request, problems = _resolve_token(reading, discovery, around.places, spent)
     if request is not None:
         request = replace(request, hosts=tuple(hosts))
     return ImportView(
@@ -110,31 +110,35 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
         discovery=discovery,
         needs_renewal=needs_renewal(reading, spent),
         volumes=reading.volumes,
-        joining=_joining(reading),
+        joining=_network_snippet(reading),
         needed=write_env_file(used),
     )
 
 
-def _joining(reading: ComposeReading) -> str:
+def _network_snippet(reading: ComposeImportResult) -> str:
     request = reading.request
     if request is None or not reading.apps:
         return ""
     network = request.network or network_name(request.name)
     apps = {app.name: app.networks for app in reading.apps}
-    return write_text(joining(network, apps, reading.networks))
+    return dump_compose(join_network_snippet(network, apps, reading.networks))
 
 
 def _document(
     text: str, env_file: str, repository: str
 ) -> tuple[Mapping[str, object], Mapping[str, str]]:
     """The file with the values of its `.env`, and which of them were needed."""
-    if len(env_file) > LARGEST:
-        words = say("The .env is larger than {most} KiB.", most=LARGEST // 1024)
+    if len(env_file) > MAX_COMPOSE_SIZE:
+        words = say(
+            "The .env is larger than {most} KiB.", most=MAX_COMPOSE_SIZE // 1024
+        )
         problem = Problem(field=ENV_FILE, code="env_file_too_large", text=words)
         raise SpecError([problem])
     values = read_env_file(env_file)
-    document = read_text(without_fences(plain(text), field=FIELD), repository)
-    supplied = supply(document, values, repository)
+    document = load_compose(
+        without_fences(normalize_text(text), field=FIELD), repository
+    )
+    supplied = apply_env_values(document, values, repository)
     return supplied.document, supplied.used
 
 
@@ -144,18 +148,21 @@ def _from_env_file(used: Mapping[str, str]) -> Iterator[ImportLine]:
         yield ImportLine(place=".env", text=translate(text))
 
 
-def _settled(
-    reading: ComposeReading, discovery: str, known: Places, used: frozenset[str]
+def _resolve_token(
+    reading: ComposeImportResult,
+    discovery: str,
+    known: DiscoveryResources,
+    used: frozenset[str],
 ) -> tuple[ClusterRequest | None, tuple[Problem, ...]]:
     choices = [choice.value for choice in TokenChoice]
     if discovery not in choices:
         text = say("Choose one of: {names}.", names=", ".join(choices))
         problem = Problem(field="discovery", code="choice_unknown", text=text)
         return None, (problem,)
-    return settle_token(reading, TokenChoice(discovery), known, used)
+    return resolve_token(reading, TokenChoice(discovery), known, used)
 
 
-def _used(reading: ComposeReading) -> frozenset[str]:
+def _used_tokens(reading: ComposeImportResult) -> frozenset[str]:
     """Of the file's URL and token, those that this panel knows to be used."""
     named = [a for a in (reading.discovery_url, reading.discovery_token) if a]
     rows = DiscoveryToken.objects.filter(address__in=named)
@@ -163,7 +170,7 @@ def _used(reading: ComposeReading) -> frozenset[str]:
     return frozenset(rows.values_list("address", flat=True))
 
 
-def _lines(lines: Sequence[Line]) -> tuple[ImportLine, ...]:
+def _lines(lines: Sequence[ImportNote]) -> tuple[ImportLine, ...]:
     return tuple(
         ImportLine(place=line.place, text=translate(line.text)) for line in lines
     )

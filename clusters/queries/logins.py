@@ -8,7 +8,7 @@ from clusters.queries.texts import translate
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class LoginView:
+class CredentialsView:
     """`user` is empty when there is none. `reason` says why it cannot be used, and
     `cure` what to do."""
 
@@ -17,10 +17,12 @@ class LoginView:
     cure: str = ""
 
 
-def cluster_login(name: str) -> LoginView:
+def cluster_credentials(name: str) -> CredentialsView:
     """NotFoundError when there is no such cluster."""
     try:
         login = find_cluster(name).login
     except LoginLostError as error:
-        return LoginView(reason=translate(error.text), cure=translate(error.advice))
-    return LoginView(user=login.user if login else "")
+        return CredentialsView(
+            reason=translate(error.text), cure=translate(error.advice)
+        )
+    return CredentialsView(user=login.user if login else "")

@@ -6,7 +6,7 @@ from clusters.core.text import say
 from clusters.models import Observation
 
 
-def member_name(spec: ClusterSpec, name_or_id: str) -> str:
+def resolve_member_name(spec: ClusterSpec, name_or_id: str) -> str:
     """The member's name, or NotFoundError. Names take precedence over IDs.
 
     etcd prints IDs in hexadecimal, and in decimal in JSON. A prefix is not enough.

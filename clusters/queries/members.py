@@ -8,15 +8,20 @@ from typing import Any
 
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.health import MemberStatus
-from clusters.core.identity import known_id
-from clusters.core.lost import Cure, advice_for, cure_for, is_lost
+from clusters.core.identity import as_hex_or_empty
+from clusters.core.lost import (
+    DataLossRemedy,
+    choose_data_loss_remedy,
+    data_loss_advice,
+    is_lost,
+)
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import Text
 from clusters.models import Cluster, Member, Observation
-from clusters.queries.texts import evidence, translate
+from clusters.queries.texts import translate, translate_evidence
 
 # What shells and engines tell of a process that got SIGKILL.
-_KILLED = 137
+_SIGKILL_EXIT_CODE = 137
 
 
 class Condition(StrEnum):
@@ -34,7 +39,7 @@ class MemberRow:
 
     `condition` is a Condition where there is one, otherwise the status. Until the
     member was heard, `id` is the predicted one and `id_is_predicted`. Of one that is
-    down, `why`, `advice` and `evidence` say what its log says; `cause` and `remedy` are
+    down, `why`, `advice` and `translate_evidence` say what its log says; `cause` and `remedy` are
     codes (core.diagnosis.causes).
     """
 
@@ -66,13 +71,13 @@ class MemberRow:
 def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
     members = cluster.members.all()
     voters = [m for m in members if m.counts and m.role != Role.PROXY]
-    cure = cure_for(
+    cure = choose_data_loss_remedy(
         voters=len(voters),
         serving=sum(bool(_facts(member).get("serves")) for member in voters),
         lost=sum(map(_is_lost, voters)),
     )
     return tuple(
-        _with_cure(_row(m, spec), cure) if _is_lost(m) else _row(m, spec)
+        _with_remedy(_row(m, spec), cure) if _is_lost(m) else _row(m, spec)
         for m in members
     )
 
@@ -89,10 +94,12 @@ def _is_lost(member: Member) -> bool:
     return is_lost(seen.status, seen.facts.get("cause", ""))
 
 
-def _with_cure(row: MemberRow, cure: Cure) -> MemberRow:
+def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
     """What helps a member without data depends on the other members."""
-    remedy = Remedy.REPLACE if cure == Cure.REPLACE else Remedy.NONE
-    return replace(row, advice=translate(advice_for(cure, row.name)), remedy=remedy)
+    remedy = Remedy.REPLACE if cure == DataLossRemedy.REPLACE else Remedy.NONE
+    return replace(
+        row, advice=translate(data_loss_advice(cure, row.name)), remedy=remedy
+    )
 
 
 def _row(member: Member, spec: ClusterSpec) -> MemberRow:
@@ -102,7 +109,7 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
     real = facts.get("id", "")
     return MemberRow(
         name=member.name,
-        id=real or known_id(spec.member_id(planned)),
+        id=real or as_hex_or_empty(spec.member_id(planned)),
         id_is_predicted=not real,
         status=seen.status if seen else MemberStatus.UNKNOWN.value,
         condition=_condition(member, seen),
@@ -110,7 +117,7 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
         advice=translate(Text.from_json(facts.get("advice"))),
         cause=facts.get("cause", ""),
         remedy=facts.get("remedy", ""),
-        evidence=evidence(facts.get("evidence", [])),
+        evidence=translate_evidence(facts.get("evidence", [])),
         role=facts.get("role", member.role),
         is_leader=facts.get("is_leader", False),
         host=member.host.name,
@@ -138,5 +145,5 @@ def _condition(member: Member, seen: Observation | None) -> str:
         return Condition.NOT_SERVING.value
     if status != MemberStatus.UNSTARTED or not facts.get("started_at"):
         return status
-    was_killed = facts.get("exit_code") == _KILLED and not member.stopped_at
+    was_killed = facts.get("exit_code") == _SIGKILL_EXIT_CODE and not member.stopped_at
     return (Condition.KILLED if was_killed else Condition.STOPPED).value

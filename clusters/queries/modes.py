@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, replace
 
-from clusters.core.compatibility import grid
-from clusters.core.meeting_rules import FIELDS, version_misfits
+from clusters.core.compatibility import compatibility_matrix
+from clusters.core.meeting_rules import FIELDS, version_compatibility_problems
 from clusters.core.releases import Version
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import BY_REGISTRY, BootstrapMode
@@ -56,7 +56,7 @@ def mode_grid() -> tuple[GridCell, ...]:
             code=found.code if found else "",
             reason=translate(found.text) if found else "",
         )
-        for mode, version, found in grid()
+        for mode, version, found in compatibility_matrix()
     )
 
 
@@ -66,7 +66,11 @@ def _card(
     reason = ""
     if version is not None:
         tried = replace(request, bootstrap=mode.value)
-        misfits = [p for p in version_misfits(tried, version) if p.field == "bootstrap"]
+        misfits = [
+            p
+            for p in version_compatibility_problems(tried, version)
+            if p.field == "bootstrap"
+        ]
         reason = translate(misfits[0].text) if misfits else ""
     return ModeCard(
         mode=mode.value,

@@ -8,28 +8,33 @@ from datetime import timedelta
 from django.db.models import OuterRef, Prefetch, Q, QuerySet, Subquery
 from django.db.models.functions import Now
 
-from clusters.core.act import Act, Offer, Situation, VoterSeen
+from clusters.core.act import (
+    ActionKind,
+    ClusterSituation,
+    ObservedVoter,
+    RecommendedAction,
+)
 from clusters.core.health import ClusterState
-from clusters.core.next_act import next_act
-from clusters.core.reached import Reached
+from clusters.core.next_act import recommend_action
+from clusters.core.reached import RevisionWatermark
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import say
 from clusters.core.writes import WRITES_BLOCKED
 from clusters.models import Cluster, Member, Operation
-from clusters.models.operation import COPYING, Kind, State
+from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
 from clusters.queries.texts import translate
-from clusters.queries.verdicts import VerdictView
+from clusters.queries.verdicts import HealthSummaryView
 
-_FINE = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
+_NO_ACTION_STATES = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
 # In which the panel repairs a cluster so many times only.
-_WINDOW = timedelta(minutes=10)
-_NO_WORKER = Act(
-    offer=Offer.NOTHING, words=say("Check that the panel's worker is running")
+_REPAIR_WINDOW = timedelta(minutes=10)
+_NO_WORKER = RecommendedAction(
+    offer=ActionKind.NOTHING, words=say("Check that the panel's worker is running")
 )
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class NextAct:
+class RecommendedActionView:
     """What to do next, as a short phrase in the reader's language.
 
     `offer` (core.act.Offer) tells a page which button or link it gets; `operation` is
@@ -45,40 +50,46 @@ class NextAct:
     quota: int | None = None
 
 
-def next_acts(
-    verdicts: Mapping[str, VerdictView], running: Mapping[str, Operation]
-) -> dict[str, NextAct]:
+def recommended_actions(
+    verdicts: Mapping[str, HealthSummaryView], running: Mapping[str, Operation]
+) -> dict[str, RecommendedActionView]:
     """By the names of the clusters; those that need nothing are left out."""
     # A snapshot changes nothing about a cluster, and keeps nobody from anything.
-    running = {n: op for n, op in running.items() if op.kind not in COPYING}
+    running = {n: op for n, op in running.items() if op.kind not in READ_ONLY_KINDS}
     acts = {
-        name: _shown(_NO_WORKER, "")
+        name: _to_view(_NO_WORKER, "")
         for name, told in verdicts.items()
         if told.is_out_of_date
     }
-    ill = [n for n, told in verdicts.items() if told.state not in _FINE or n in running]
-    return acts | dict(_acts(_ill(ill), verdicts, running)) if ill else acts
+    ill = [
+        n
+        for n, told in verdicts.items()
+        if told.state not in _NO_ACTION_STATES or n in running
+    ]
+    return (
+        acts | dict(_recommend(_load_clusters(ill), verdicts, running)) if ill else acts
+    )
 
 
-def _acts(
+def _recommend(
     ill: Iterable[Cluster],
-    verdicts: Mapping[str, VerdictView],
+    verdicts: Mapping[str, HealthSummaryView],
     running: Mapping[str, Operation],
-) -> Iterator[tuple[str, NextAct]]:
+) -> Iterator[tuple[str, RecommendedActionView]]:
     clusters = list(ill)
     newest = Operation.objects.in_bulk([vars(c)["newest"] for c in clusters])
     done = _history(clusters)
     for cluster in clusters:
         last = newest.get(vars(cluster)["newest"])
         now = _situation(cluster, verdicts[cluster.name], last, done)
-        found = next_act(now)
+        found = recommend_action(now)
         if found is not None:
             about = running.get(cluster.name, last)
-            yield cluster.name, _shown(found, str(about.pk) if about else "")
+            yield cluster.name, _to_view(found, str(about.pk) if about else "")
 
 
-def _shown(act: Act, operation: str) -> NextAct:
-    return NextAct(
+def _to_view(act: RecommendedAction, operation: str) -> RecommendedActionView:
+    return RecommendedActionView(
         offer=act.offer.value,
         words=translate(act.words),
         does=translate(act.does),
@@ -89,9 +100,9 @@ def _shown(act: Act, operation: str) -> NextAct:
     )
 
 
-def _ill(names: list[str]) -> QuerySet[Cluster]:
+def _load_clusters(names: list[str]) -> QuerySet[Cluster]:
     newest = Operation.objects.filter(cluster_name=OuterRef("name"))
-    newest = newest.exclude(kind__in=COPYING)
+    newest = newest.exclude(kind__in=READ_ONLY_KINDS)
     members = Member.objects.select_related("host__observation", "observation")
     return (
         Cluster.objects.filter(name__in=names)
@@ -105,27 +116,32 @@ def _ill(names: list[str]) -> QuerySet[Cluster]:
 
 def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
     """How many creates and recent repairs each had, by whether they succeeded."""
-    recent = Q(kind=Kind.REPAIR, created_at__gt=Now() - _WINDOW)
-    rows = Operation.objects.filter(Q(kind=Kind.CREATE) | recent, cluster__in=clusters)
+    recent = Q(kind=OperationKind.REPAIR, created_at__gt=Now() - _REPAIR_WINDOW)
+    rows = Operation.objects.filter(
+        Q(kind=OperationKind.CREATE) | recent, cluster__in=clusters
+    )
     told = rows.values_list("cluster_name", "kind", "state", "code")
     return Counter(
-        (name, kind, state == State.SUCCEEDED or code == WRITES_BLOCKED)
+        (name, kind, state == OperationState.SUCCEEDED or code == WRITES_BLOCKED)
         for name, kind, state, code in told
     )
 
 
 def _situation(
     cluster: Cluster,
-    told: VerdictView,
+    told: HealthSummaryView,
     last: Operation | None,
     done: Counter[tuple[str, str, bool]],
-) -> Situation:
+) -> ClusterSituation:
     name, seen = cluster.name, getattr(cluster, "observation", None)
     facts = seen.facts if seen else {}
     leads = told.code not in {note.code for note in told.notes}
     found = facts.get("found_id", "")
-    never = done[name, Kind.CREATE, False] and not done[name, Kind.CREATE, True]
-    return Situation(
+    never = (
+        done[name, OperationKind.CREATE, False]
+        and not done[name, OperationKind.CREATE, True]
+    )
+    return ClusterSituation(
         spec=cluster.to_spec(cluster.members.all()),
         state=told.state,
         code=told.code if leads else "",
@@ -134,16 +150,17 @@ def _situation(
         is_paused=cluster.hands_off,
         has_formed=bool(cluster.adopted) or not never,
         can_accept=found not in {"", cluster.etcd_id}
-        or Reached.from_facts(facts).went_back,
+        or RevisionWatermark.from_facts(facts).went_back,
         wants_login=told.wants_login,
         lacks_credentials=told.is_shut_out,
         running=last.kind if last and not last.is_over else "",
         is_held=last is not None and last.paused_at is not None,
-        unfinished=_unfinished(cluster, last),
+        unfinished=_retryable_kind(cluster, last),
         divergent_member=next(iter(facts.get("odd", ())), ""),
         corrupt_member=next(iter(facts.get("corrupt", ())), ""),
         proposed_quota=facts.get("proposed_quota"),
-        repairs=done[name, Kind.REPAIR, True] + done[name, Kind.REPAIR, False],
+        repairs=done[name, OperationKind.REPAIR, True]
+        + done[name, OperationKind.REPAIR, False],
     )
 
 
@@ -151,11 +168,11 @@ def _votes(member: Member) -> bool:
     return member.role != Role.PROXY and member.counts
 
 
-def _voter(member: Member) -> VoterSeen:
+def _voter(member: Member) -> ObservedVoter:
     seen, host = getattr(member, "observation", None), member.host
     facts = seen.facts if seen else {}
     looked = getattr(host, "observation", None)
-    return VoterSeen(
+    return ObservedVoter(
         spec=member.to_spec(),
         status=seen.status if seen else "",
         serves=bool(facts.get("serves")),
@@ -164,11 +181,11 @@ def _voter(member: Member) -> VoterSeen:
     )
 
 
-def _unfinished(cluster: Cluster, last: Operation | None) -> str:
+def _retryable_kind(cluster: Cluster, last: Operation | None) -> str:
     """What can be retried. A discovery token serves once, so a create by it can not."""
-    if last is None or not last.is_over or last.state == State.SUCCEEDED:
+    if last is None or not last.is_over or last.state == OperationState.SUCCEEDED:
         return ""
-    if last.kind == Kind.CREATE and cluster.bootstrap in BY_REGISTRY:
+    if last.kind == OperationKind.CREATE and cluster.bootstrap in BY_REGISTRY:
         return ""
-    is_idle_delete = last.kind == Kind.DELETE and not last.touched
+    is_idle_delete = last.kind == OperationKind.DELETE and not last.touched
     return "" if is_idle_delete else last.kind

@@ -9,13 +9,13 @@ from django.db.models import Q
 
 from clusters.core.errors import NotFoundError
 from clusters.core.plan import StepKind
-from clusters.core.plan.turns import Course
+from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
-from clusters.models.operation import State
-from clusters.models.step import StepState, course_of
-from clusters.queries.texts import evidence, stored, translate
-from clusters.queries.words import actor
+from clusters.models.operation import OperationState
+from clusters.models.step import StepState, get_rolling_progress
+from clusters.queries.texts import translate, translate_evidence, translate_stored
+from clusters.queries.words import format_actor
 
 PAGE_SIZE = 50
 EVENT_PAGE = 500
@@ -143,12 +143,12 @@ def operation_row(operation: Operation) -> OperationRow:
 
 def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
     operation = _find(operation_id)
-    course = course_of(operation)
+    course = get_rolling_progress(operation)
     steps = tuple(_step(row, course) for row in operation.steps.order_by("seq"))
     return OperationProgress(
         **_row(operation),
-        advice=stored(operation.advice),
-        evidence=evidence(operation.evidence),
+        advice=translate_stored(operation.advice),
+        evidence=translate_evidence(operation.evidence),
         remedy=operation.remedy,
         steps=steps,
         steps_done=sum(step.state == StepState.SUCCEEDED for step in steps),
@@ -158,13 +158,13 @@ def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
         can_cancel=_can_cancel(operation, course),
         can_retry=_can_retry(operation),
         can_skip_snapshot=stopped_at_snapshot(operation) and _can_retry(operation),
-        **_pause(operation, course),
+        **_pause_fields(operation, course),
         last_event=operation.last_event,
         cluster_exists=operation.cluster_id is not None,
     )
 
 
-def operation_mark(operation_id: uuid.UUID) -> tuple[Any, ...] | None:
+def operation_change_marker(operation_id: uuid.UUID) -> tuple[Any, ...] | None:
     """Differs whenever the operation, a step or the log has changed: a cheap look."""
     marks = Operation.objects.values_list("writes", "last_event", "state", "cluster")
     return marks.filter(pk=operation_id).first()
@@ -187,13 +187,13 @@ def _find(operation_id: uuid.UUID) -> Operation:
     return operation
 
 
-def _can_cancel(operation: Operation, course: Course) -> bool:
+def _can_cancel(operation: Operation, course: RolloutProgress) -> bool:
     """What cannot be taken back still stops between two members."""
     is_asked = operation.is_over or operation.cancel_requested_at is not None
     return not is_asked and (operation.can_cancel or course.next is not None)
 
 
-def _pause(operation: Operation, course: Course) -> dict[str, Any]:
+def _pause_fields(operation: Operation, course: RolloutProgress) -> dict[str, Any]:
     """What there is to say of a pause, and what may be asked."""
     is_ending = bool(operation.cancel_requested_at or operation.ending)
     goes_on = not operation.is_over and not is_ending
@@ -220,12 +220,12 @@ def _pause(operation: Operation, course: Course) -> dict[str, Any]:
 def stopped_at_snapshot(operation: Operation) -> bool:
     """Whether it ended because its safety snapshot failed or was cancelled."""
     begun = operation.steps.filter(kind=StepKind.COPY_FIRST, started_at__isnull=False)
-    is_stopped = operation.is_over and operation.state != State.SUCCEEDED
+    is_stopped = operation.is_over and operation.state != OperationState.SUCCEEDED
     return is_stopped and begun.exclude(state=StepState.SUCCEEDED).exists()
 
 
 def _can_retry(operation: Operation) -> bool:
-    if not operation.is_over or operation.state == State.SUCCEEDED:
+    if not operation.is_over or operation.state == OperationState.SUCCEEDED:
         return False
     return operation.overtaken_by() is None
 
@@ -237,8 +237,8 @@ def _row(operation: Operation) -> dict[str, Any]:
         "cluster": operation.cluster_name,
         "state": operation.state,
         "code": operation.code,
-        "explanation": stored(operation.explanation),
-        "actor": actor(operation.actor_name),
+        "explanation": translate_stored(operation.explanation),
+        "actor": format_actor(operation.actor_name),
         "via": operation.via,
         "created_at": operation.created_at,
         "started_at": operation.started_at,
@@ -246,19 +246,19 @@ def _row(operation: Operation) -> dict[str, Any]:
         "dismissed_at": operation.dismissed_at,
         "is_over": operation.is_over,
         "paused_at": operation.paused_at,
-        "paused_by": actor(operation.pause_actor) if operation.paused_at else "",
+        "paused_by": format_actor(operation.pause_actor) if operation.paused_at else "",
     }
 
 
-def _step(step: StepRecord, course: Course) -> StepLine:
+def _step(step: StepRecord, course: RolloutProgress) -> StepLine:
     return StepLine(
         seq=step.seq,
         kind=step.kind,
         target=step.target,
         host=step.host,
-        cause=stored(step.cause),
+        cause=translate_stored(step.cause),
         state=step.state,
-        message=_outcome(step),
+        message=_step_message(step),
         rollback=step.rollback,
         progress=step.progress,
         started_at=step.started_at,
@@ -267,9 +267,9 @@ def _step(step: StepRecord, course: Course) -> StepLine:
     )
 
 
-def _outcome(step: StepRecord) -> str:
+def _step_message(step: StepRecord) -> str:
     """Never empty for a failure: pages would show why the step was planned instead."""
-    told = stored(step.message)
+    told = translate_stored(step.message)
     if step.state == StepState.FAILED and not told:
         return translate(say("It failed without a reason. See the log."))
     return told
@@ -281,7 +281,7 @@ def _line(event: Event) -> EventLine:
         at=event.at,
         level=event.level,
         code=event.code,
-        message=stored(event.text),
+        message=translate_stored(event.text),
         step=event.step,
         data=event.data,
     )

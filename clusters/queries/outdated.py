@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from clusters.core.outdated import Outdated
+from clusters.core.outdated import OutdatedDefinition
 from clusters.queries.texts import translate
 
 
@@ -17,7 +17,7 @@ class OutdatedView:
 
 
 def outdated_view(facts: Mapping[str, Any], generation: int) -> OutdatedView | None:
-    outdated = Outdated.from_facts(facts, generation)
+    outdated = OutdatedDefinition.from_facts(facts, generation)
     if outdated is None:
         return None
     return OutdatedView(

@@ -21,7 +21,7 @@ from django.db.models import (
 from django.db.models.expressions import OrderBy
 from django.db.models.functions import Coalesce
 
-from clusters.core.concern import Code
+from clusters.core.concern import IssueCode
 from clusters.core.health import ClusterState
 from clusters.core.releases import Version
 from clusters.models import Cluster, Member, Observation, Operation
@@ -29,14 +29,14 @@ from clusters.queries.cluster_rows import (
     PAGE_SIZE,
     ClusterRow,
     active_operations,
-    facts_of,
+    observed_facts,
     row_fields,
     with_observation,
 )
-from clusters.queries.next_acts import next_acts
-from clusters.queries.snapshots import is_old, newest_proven
-from clusters.queries.texts import stored
-from clusters.queries.verdicts import VerdictView, exception_ids, with_state
+from clusters.queries.next_acts import recommended_actions
+from clusters.queries.snapshots import is_old, newest_verified
+from clusters.queries.texts import translate_stored
+from clusters.queries.verdicts import HealthSummaryView, exception_ids, with_state
 
 # The worst first; chips and rows come in this order.
 STATES = (
@@ -48,9 +48,18 @@ STATES = (
     ClusterState.CREATING,
     ClusterState.HEALTHY,
 )
-ILL = (ClusterState.NO_QUORUM, ClusterState.UNREACHABLE, ClusterState.DEGRADED)
+UNHEALTHY_STATES = (
+    ClusterState.NO_QUORUM,
+    ClusterState.UNREACHABLE,
+    ClusterState.DEGRADED,
+)
 # Members answer, but etcd refuses every write, or data is in danger.
-_URGENT = (Code.CORRUPT, Code.DATA_REMOVED, Code.DATA_RESET, Code.NO_SPACE)
+_URGENT = (
+    IssueCode.CORRUPT,
+    IssueCode.DATA_REMOVED,
+    IssueCode.DATA_RESET,
+    IssueCode.NO_SPACE,
+)
 # Groups of `_count` that are not states.
 _ALL, _STORES = "all", "stores"
 SORTS = ("state", "name", "size", "version", "host", "database", "backup", "since")
@@ -89,7 +98,7 @@ class Overview:
     """
 
     rows: tuple[OverviewRow, ...]
-    out_of_date: VerdictView | None
+    out_of_date: HealthSummaryView | None
     counts: Mapping[str, int]
     total: int
     ill: int
@@ -117,20 +126,20 @@ def overview(
     pages = max(1, -(-matching // limit))
     page = min(max(page, 1), pages)
     rows = with_state(with_observation().filter(named, serves=""))
-    rows = rows.annotate(backed_up_at=newest_proven())
+    rows = rows.annotate(backed_up_at=newest_verified())
     if state:
         rows = rows.filter(state=state)
     if sort == "state":
         rows = rows.filter(pk__in=_most_severe(named, page * limit))
     first = (page - 1) * limit
-    shown = _shown(rows.order_by(*_order(sort))[first : first + limit])
+    shown = _overview_rows(rows.order_by(*_order(sort))[first : first + limit])
     late = (row.verdict for row in shown if row.verdict.is_out_of_date)
     return Overview(
         rows=shown,
         out_of_date=next(late, None),
         counts=counts,
         total=sum(total for total, _ in everywhere.values()),
-        ill=sum(everywhere[state.value][0] for state in ILL),
+        ill=sum(everywhere[state.value][0] for state in UNHEALTHY_STATES),
         page=page,
         pages=pages,
     )
@@ -168,13 +177,15 @@ def _most_severe(named: Q, count: int) -> QuerySet:
     return exception_ids().union(first, all=True)
 
 
-def _shown(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
+def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
     found = list(rows)
     busy = active_operations({cluster.name for cluster in found})
     pairs = zip(found, row_fields(found, busy), strict=True)
     shown = [_row(cluster, row, busy.get(cluster.name)) for cluster, row in pairs]
     # The same next step as on each cluster's page.
-    acts = next_acts({r.name: r.verdict for r in shown if r.verdict.state in ILL}, busy)
+    acts = recommended_actions(
+        {r.name: r.verdict for r in shown if r.verdict.state in UNHEALTHY_STATES}, busy
+    )
     return tuple(
         replace(row, act=acts[row.name].words) if row.name in acts else row
         for row in shown
@@ -184,13 +195,13 @@ def _shown(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
 def _row(
     cluster: Cluster, row: Mapping[str, Any], running: Operation | None
 ) -> OverviewRow:
-    verdict, facts = row["verdict"], facts_of(cluster)
+    verdict, facts = row["verdict"], observed_facts(cluster)
     backed_up_at: datetime | None = getattr(cluster, "backed_up_at", None)
     short: Mapping[str, Any] = facts.get("brief") or {}
     if verdict.state == ClusterState.HEALTHY:
         cause = act = ""
-    elif short and verdict.state in ILL:
-        cause, act = stored(short["cause"]), stored(short["act"])
+    elif short and verdict.state in UNHEALTHY_STATES:
+        cause, act = translate_stored(short["cause"]), translate_stored(short["act"])
     elif verdict.is_out_of_date:
         cause, act = verdict.why, ""
     else:

@@ -3,31 +3,31 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from clusters.core.default_host import with_host
-from clusters.core.dns import zone_lines, zone_of
-from clusters.core.drafting import default_version, define, draft
+from clusters.core.default_host import with_default_host
+from clusters.core.dns import build_zone, zone_lines
+from clusters.core.drafting import build_spec, build_validated_spec, default_version
 from clusters.core.errors import Problem, SpecError
-from clusters.core.identity import known_id
+from clusters.core.identity import as_hex_or_empty
 from clusters.core.images import full_reference, image_version
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
     ObservedCluster,
     ObservedHost,
+    ObservedImage,
 )
-from clusters.core.plan import Step, render
-from clusters.core.plan.discovery import place_of
+from clusters.core.plan import Step, format_plan
+from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.plan.planner import plan_create
-from clusters.core.ports import may_move
-from clusters.core.request import ClusterRequest, HostOffer, Places
+from clusters.core.ports import can_reallocate_ports
+from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
 from clusters.core.rules import request_problems, version_problems
 from clusters.core.spec import ClusterSpec
 from clusters.core.topology import failures_survived, quorum
-from clusters.queries.cluster_rows import Mark, marks_of
+from clusters.queries.cluster_rows import AdvisoryView, release_advisories
 from clusters.queries.names import name_problems
-from clusters.queries.offers import host_offers
-from clusters.queries.places import places
-from clusters.queries.surroundings import Surroundings
+from clusters.queries.offers import host_candidates
+from clusters.queries.places import discovery_resources
+from clusters.queries.surroundings import ProvisioningEnvironment
 from clusters.queries.texts import translate
 
 
@@ -73,7 +73,7 @@ class PlanPreview:
     members: tuple[PlannedMember, ...]
     steps: tuple[PlannedStep, ...]
     text: str
-    marks: tuple[Mark, ...]
+    marks: tuple[AdvisoryView, ...]
     fingerprint: str
     ports_may_move: bool
     bootstrap: str
@@ -83,7 +83,7 @@ class PlanPreview:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Judgement:
+class ClusterEvaluation:
     """A request as a form shows it: its warnings, accepted or not, and either what is
     wrong with it or its plan."""
 
@@ -97,32 +97,38 @@ def preview_cluster(request: ClusterRequest) -> PlanPreview:
 
     It goes by what was last seen of the hosts; the worker looks again.
     """
-    offers = host_offers()
-    return _planned(request, _drafted(request, offers, places()), offers)
+    offers = host_candidates()
+    return _build_preview(
+        request, _draft_spec(request, offers, discovery_resources()), offers
+    )
 
 
-def judge_cluster(request: ClusterRequest, around: Surroundings) -> Judgement:
+def evaluate_cluster(
+    request: ClusterRequest, around: ProvisioningEnvironment
+) -> ClusterEvaluation:
     """Check each rule once. The plan is there while a warning waits to be accepted:
     only creating needs that."""
-    request = with_host(request, around.offers)
+    request = with_default_host(request, around.offers)
     found = tuple(request_problems(request, around.offers, around.places))
     warnings = _warnings(request, found, around.offers)
     problems = (*name_problems(request.name), *(p for p in found if not p.can_accept))
     if problems:
-        return Judgement(warnings=warnings, problems=problems)
+        return ClusterEvaluation(warnings=warnings, problems=problems)
     codes = tuple(warning.code for warning in warnings)
     try:
         accepted = replace(request, accept=codes)
-        spec = define(accepted, around.offers, around.places)
+        spec = build_validated_spec(accepted, around.offers, around.places)
     except SpecError as error:
-        return Judgement(warnings=warnings, problems=tuple(error.problems))
-    return Judgement(warnings=warnings, plan=_planned(request, spec, around.offers))
+        return ClusterEvaluation(warnings=warnings, problems=tuple(error.problems))
+    return ClusterEvaluation(
+        warnings=warnings, plan=_build_preview(request, spec, around.offers)
+    )
 
 
-def _planned(
-    request: ClusterRequest, spec: ClusterSpec, offers: Mapping[str, HostOffer]
+def _build_preview(
+    request: ClusterRequest, spec: ClusterSpec, offers: Mapping[str, HostCandidate]
 ) -> PlanPreview:
-    steps = plan_create(spec, _assumed(spec, offers))
+    steps = plan_create(spec, _assumed_state(spec, offers))
     return PlanPreview(
         spec=spec,
         name=spec.name,
@@ -130,32 +136,34 @@ def _planned(
         image=_image(spec, offers) if spec.capabilities.images else "",
         network=spec.network_name if spec.capabilities.networks else "",
         token=spec.token,
-        cluster_id=known_id(spec.predicted_cluster_id()),
+        cluster_id=as_hex_or_empty(spec.predicted_cluster_id()),
         quorum=quorum(spec.size),
         failures_survived=failures_survived(spec.size),
         members=_members(spec),
         steps=tuple(map(planned_step, steps)),
-        text=render(steps),
-        marks=marks_of(spec.version),
+        text=format_plan(steps),
+        marks=release_advisories(spec.version),
         fingerprint=spec.fingerprint(),
-        ports_may_move=may_move(request),
+        ports_may_move=can_reallocate_ports(request),
         bootstrap=spec.bootstrap,
-        meeting_place=place_of(spec),
+        meeting_place=get_discovery_target(spec),
         discovery_url=spec.ticket.url,
-        zone_lines=zone_lines(zone_of(spec)) if spec.ticket.domain else (),
+        zone_lines=zone_lines(build_zone(spec)) if spec.ticket.domain else (),
     )
 
 
-def warnings_of(request: ClusterRequest) -> tuple[Problem, ...]:
+def request_warnings(request: ClusterRequest) -> tuple[Problem, ...]:
     """Every warning of a request, whether it was accepted or not."""
-    offers = host_offers()
-    request = with_host(request, offers)
-    found = tuple(request_problems(request, offers, places()))
+    offers = host_candidates()
+    request = with_default_host(request, offers)
+    found = tuple(request_problems(request, offers, discovery_resources()))
     return _warnings(request, found, offers)
 
 
 def _warnings(
-    request: ClusterRequest, found: Sequence[Problem], offers: Mapping[str, HostOffer]
+    request: ClusterRequest,
+    found: Sequence[Problem],
+    offers: Mapping[str, HostCandidate],
 ) -> tuple[Problem, ...]:
     """Those among the problems, and those of the version that would be chosen."""
     chosen = [offers[name] for name in request.hosts if name in offers]
@@ -165,12 +173,14 @@ def _warnings(
     return tuple(problem for problem in found if problem.can_accept)
 
 
-def _drafted(
-    request: ClusterRequest, offers: Mapping[str, HostOffer], places: Places
+def _draft_spec(
+    request: ClusterRequest,
+    offers: Mapping[str, HostCandidate],
+    places: DiscoveryResources,
 ) -> ClusterSpec:
     taken = name_problems(request.name)
     try:
-        spec = draft(request, offers, places)
+        spec = build_spec(request, offers, places)
     except SpecError as error:
         raise SpecError((*taken, *error.problems)) from error
     if taken:
@@ -182,7 +192,7 @@ def _members(spec: ClusterSpec) -> tuple[PlannedMember, ...]:
     return tuple(
         PlannedMember(
             name=member.name,
-            id=known_id(spec.predicted_member_id(member)),
+            id=as_hex_or_empty(spec.predicted_member_id(member)),
             host=member.host,
             endpoint=spec.endpoint(member),
             peer_url=spec.peer_url(member),
@@ -205,7 +215,7 @@ def planned_step(step: Step) -> PlannedStep:
     )
 
 
-def _image(spec: ClusterSpec, offers: Mapping[str, HostOffer]) -> str:
+def _image(spec: ClusterSpec, offers: Mapping[str, HostCandidate]) -> str:
     """The reference that is pulled; empty while the host's repository is unknown."""
     repository = offers[spec.hosts[0]].image_repository
     if not spec.image and not repository:
@@ -213,12 +223,16 @@ def _image(spec: ClusterSpec, offers: Mapping[str, HostOffer]) -> str:
     return full_reference(spec.image, repository, spec.version)
 
 
-def _assumed(spec: ClusterSpec, offers: Mapping[str, HostOffer]) -> ObservedCluster:
+def _assumed_state(
+    spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+) -> ObservedCluster:
     hosts = {}
     for name in spec.hosts:
         facts = offers[name].facts or HostFacts(usable=True)
         reference = _image(spec, offers)
         is_there = not spec.image and spec.version in facts.versions
-        image = ImageSeen(id="", reference=reference, pinned="") if is_there else None
+        image = (
+            ObservedImage(id="", reference=reference, pinned="") if is_there else None
+        )
         hosts[name] = ObservedHost(name=name, facts=facts, image=image)
     return ObservedCluster(installation="", hosts=hosts)

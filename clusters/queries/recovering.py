@@ -5,19 +5,23 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import urlsplit
 
-from clusters.core.engine_address import is_of_this_machine
+from clusters.core.engine_address import is_local_url
 from clusters.core.errors import Problem
 from clusters.core.health import MemberStatus
-from clusters.core.plan.recovering import PLACE
-from clusters.core.reached import Reached
-from clusters.core.relocating import Relocation, relocated
+from clusters.core.plan.recovering import LOCATION_FIELDS
+from clusters.core.reached import RevisionWatermark
+from clusters.core.relocating import Relocation, relocate_members
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.topology import quorum
 from clusters.models import Host, Member, Snapshot
-from clusters.queries.cluster_rows import facts_of, find_cluster
-from clusters.queries.offers import host_offers
-from clusters.queries.recovery_reports import lost_words
-from clusters.queries.recovery_rules import Left, newest_snapshot, recovery_problems
+from clusters.queries.cluster_rows import find_cluster, observed_facts
+from clusters.queries.offers import host_candidates
+from clusters.queries.recovery_reports import describe_lost_writes
+from clusters.queries.recovery_rules import (
+    SurvivorSummary,
+    newest_snapshot,
+    recovery_problems,
+)
 from clusters.queries.snapshots import SnapshotRow, snapshot_row
 
 
@@ -88,7 +92,7 @@ class RecoveryView:
         return tuple(member for member in self.members if member.is_left)
 
 
-def recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
+def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
     """As its members were last seen; `hosts` are for those whose own is away."""
     cluster = find_cluster(name)
     spec = cluster.to_spec()
@@ -98,7 +102,7 @@ def recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
     members = tuple(_survivor(row) for row in voters)
     needed = quorum(len(members))
     there = [m for m in members if m.has_data and m.is_host_usable]
-    left = Left(
+    left = SurvivorSummary(
         serving=sum(member.serves for member in members),
         needed=needed,
         has_data=any(member.is_left for member in members),
@@ -106,20 +110,20 @@ def recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
     )
     kept = None if left.has_data else newest_snapshot(cluster)
     problems = tuple(recovery_problems(cluster, left, kept, asked))
-    then = relocated(asked) if all(p.can_accept for p in problems) else spec
-    reached = Reached.from_facts(facts_of(cluster))
+    then = relocate_members(asked) if all(p.can_accept for p in problems) else spec
+    reached = RevisionWatermark.from_facts(observed_facts(cluster))
     known = kept.revision if kept else max((m.revision for m in members), default=0)
     return RecoveryView(
         cluster=name,
-        members=tuple(_going(member, then) for member in members),
+        members=tuple(_with_new_host(member, then) for member in members),
         needed=needed,
         can_return=left.can_return,
         problems=problems,
-        lost=lost_words(reached, known),
+        lost=describe_lost_writes(reached, known),
         snapshot=snapshot_row(kept.pk) if kept else None,
-        lone_host=_lone_host(spec, then),
+        lone_host=_single_host(spec, then),
         places=asked.usable if asked.moving_members else (),
-        request=_request(asked, then, members, reached, kept),
+        request=_build_request(asked, then, members, reached, kept),
     )
 
 
@@ -133,7 +137,7 @@ def _relocation(
         unreachable=frozenset(
             row.host.name for row in voters if not _is_usable(row.host)
         ),
-        candidates=host_offers(),
+        candidates=host_candidates(),
         hosts=tuple(hosts),
         connected=frozenset(alike.values_list("host__name", flat=True)),
         machines={host.name: _machine(host) for host in rows},
@@ -142,7 +146,7 @@ def _relocation(
 
 def _machine(host: Host) -> str:
     """Its IPv4 address, or the name by which it is known; empty for the panel's own."""
-    if "://" not in host.address or is_of_this_machine(host.address):
+    if "://" not in host.address or is_local_url(host.address):
         return ""
     return urlsplit(host.address).hostname or ""
 
@@ -168,27 +172,27 @@ def _is_usable(host: Host) -> bool:
     return seen is None or seen.status == "usable"
 
 
-def _going(member: SurvivorView, then: ClusterSpec) -> SurvivorView:
+def _with_new_host(member: SurvivorView, then: ClusterSpec) -> SurvivorView:
     host = then.member(member.name).host
     return member if host == member.host else replace(member, goes_to=host)
 
 
-def _lone_host(now: ClusterSpec, then: ClusterSpec) -> str:
+def _single_host(now: ClusterSpec, then: ClusterSpec) -> str:
     is_lone = len(then.voters) > 1 and len(then.hosts) == 1 < len(now.hosts)
     return then.hosts[0] if is_lone else ""
 
 
-def _request(
+def _build_request(
     asked: Relocation,
     then: ClusterSpec,
     members: Collection[SurvivorView],
-    reached: Reached,
+    reached: RevisionWatermark,
     kept: Snapshot | None,
 ) -> dict[str, Any]:
     """What the operation is told, and what its report will need."""
     moving = {member.name for member in asked.moving_members}
     places = {
-        member.name: {name: getattr(member, name) for name in PLACE}
+        member.name: {name: getattr(member, name) for name in LOCATION_FIELDS}
         for member in then.members
         if member.name in moving
     }

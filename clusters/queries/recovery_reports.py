@@ -8,18 +8,21 @@ from typing import Any
 from django.utils import timezone
 
 from clusters.core.plan import StepKind
-from clusters.core.plan.restoring import DAYS_KEPT
-from clusters.core.reached import Reached
-from clusters.core.recovery_words import missing, saved
+from clusters.core.plan.restoring import PRE_RESTORE_DATA_DAYS
+from clusters.core.reached import RevisionWatermark
+from clusters.core.recovery_words import (
+    describe_missing_writes,
+    describe_recovered_data,
+)
 from clusters.models import Cluster, Host, Operation
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class LeftData:
+class PreviousData:
     """What a member had before, and whether its host can be asked.
 
     While that `is_away`, an old member may still be there, which is ended as soon as
@@ -49,7 +52,7 @@ class RecoveryReport:
     saved: str
     lost: str
     moved: tuple[tuple[str, str, str], ...]
-    left: tuple[LeftData, ...]
+    left: tuple[PreviousData, ...]
     hands_off: bool
 
     @property
@@ -60,10 +63,10 @@ class RecoveryReport:
 def recovery_report(name: str) -> RecoveryReport | None:
     """None when the last recovery is too long ago, or there was none."""
     cluster = find_cluster(name)
-    since = timezone.now() - timedelta(days=DAYS_KEPT)
+    since = timezone.now() - timedelta(days=PRE_RESTORE_DATA_DAYS)
     done = Operation.objects.filter(
         cluster=cluster,
-        kind=Kind.RECOVER,
+        kind=OperationKind.RECOVER,
         steps__kind=StepKind.COMMIT_DATA,
         steps__state=StepState.SUCCEEDED,
         finished_at__gt=since,
@@ -81,31 +84,37 @@ def recovery_report(name: str) -> RecoveryReport | None:
         finished_at=last.finished_at,
         revision=data["revision"],
         keys=data["keys"],
-        saved=_saved(data),
-        lost=lost_words(Reached(**found["reached"]), data["revision"]),
+        saved=_describe_saved(data),
+        lost=describe_lost_writes(
+            RevisionWatermark(**found["reached"]), data["revision"]
+        ),
         moved=tuple(
             (name, host, now[name])
             for name, host in found["places"].items()
             if name in moved and name in now
         ),
-        left=_left(cluster, last),
+        left=_previous_data(cluster, last),
         hands_off=cluster.hands_off,
     )
 
 
-def _saved(data: Mapping[str, Any]) -> str:
+def _describe_saved(data: Mapping[str, Any]) -> str:
     member, taken_at = data.get("member", ""), data.get("taken_at", "")
-    return translate(saved(member, taken_at, data["keys"], data["revision"]))
+    return translate(
+        describe_recovered_data(member, taken_at, data["keys"], data["revision"])
+    )
 
 
-def lost_words(reached: Reached, revision: int) -> str:
+def describe_lost_writes(reached: RevisionWatermark, revision: int) -> str:
     """What is missing of what the panel has seen; 0: it is not known what there is."""
     is_known = bool(reached.revision and revision)
     count = max(reached.revision - revision, 0) if is_known else None
-    return translate(missing(count, reached.seen_at[:19].replace("T", " ")))
+    return translate(
+        describe_missing_writes(count, reached.seen_at[:19].replace("T", " "))
+    )
 
 
-def _left(cluster: Cluster, recovery: Operation) -> tuple[LeftData, ...]:
+def _previous_data(cluster: Cluster, recovery: Operation) -> tuple[PreviousData, ...]:
     """The volumes that this recovery set aside, not those of other operations."""
     gone = recovery.request["found"]["gone"]
     planned = recovery.plan["spec"]["old_data"] if recovery.plan else ()
@@ -114,7 +123,7 @@ def _left(cluster: Cluster, recovery: Operation) -> tuple[LeftData, ...]:
     usable = Host.objects.filter(observation__status="usable")
     there = set(usable.values_list("name", flat=True))
     return tuple(
-        LeftData(
+        PreviousData(
             member=old.member,
             host=old.host,
             volume=old.volume,

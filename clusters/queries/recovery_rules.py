@@ -9,14 +9,14 @@ from clusters.core.relocation_rules import relocation_problems
 from clusters.core.snapshots import Manifest
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.queries.restoring import in_place_problems
 
 _DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Left:
+class SurvivorSummary:
     """How much is left of a cluster: members that serve, and data that can be had."""
 
     serving: int
@@ -40,7 +40,7 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
         ),
     )
     damaged = Operation.objects.filter(cluster=cluster, code__in=_DAMAGED_SNAPSHOT)
-    tests = damaged.filter(kind=Kind.PROVE).order_by("created_at")
+    tests = damaged.filter(kind=OperationKind.PROVE).order_by("created_at")
     failed = {test.request["snapshot"]: test.created_at for test in tests}
     usable = (
         row
@@ -51,7 +51,7 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
 
 
 def recovery_problems(
-    cluster: Cluster, left: Left, kept: Snapshot | None, asked: Relocation
+    cluster: Cluster, left: SurvivorSummary, kept: Snapshot | None, asked: Relocation
 ) -> Iterator[Problem]:
     """`kept` is the snapshot that it would begin with, where nothing else is left."""
     name = cluster.name
@@ -60,7 +60,9 @@ def recovery_problems(
         yield Problem(field="name", code="has_quorum", text=text)
         return
     if not left.has_data and kept is None:
-        yield Problem(field="name", code="nothing_left", text=_nothing(name, asked))
+        yield Problem(
+            field="name", code="nothing_left", text=_no_data_message(name, asked)
+        )
         return
     if left.can_return:
         text = say(
@@ -69,11 +71,11 @@ def recovery_problems(
         yield Problem(field="name", code="can_return", text=text, can_accept=True)
     if kept is not None:
         yield from in_place_problems(cluster, kept)
-        yield _from_snapshot(name, kept)
+        yield _snapshot_warning(name, kept)
     yield from relocation_problems(asked)
 
 
-def _nothing(name: str, asked: Relocation) -> Text:
+def _no_data_message(name: str, asked: Relocation) -> Text:
     if not asked.unreachable:
         return say("No member of {name} has any data left.", name=name)
     return say(
@@ -84,7 +86,7 @@ def _nothing(name: str, asked: Relocation) -> Text:
     )
 
 
-def _from_snapshot(name: str, kept: Snapshot) -> Problem:
+def _snapshot_warning(name: str, kept: Snapshot) -> Problem:
     text = say(
         "No member of {name} has reachable data. Recovery would use the newest "
         "snapshot, from {when} UTC ({keys} keys), which lacks all later writes.",

@@ -32,7 +32,7 @@ class RemovalView:
     running: OperationRow | None
 
 
-def removal_of(name: str) -> RemovalView:
+def preview_removal(name: str) -> RemovalView:
     cluster = Cluster.objects.filter(name=name).first()
     if cluster is None:
         raise NotFoundError(

@@ -4,24 +4,24 @@ from collections.abc import Collection
 from dataclasses import dataclass
 
 from clusters.core.errors import NotFoundError, Problem
-from clusters.core.ledger import Ledger, ledger
+from clusters.core.ledger import FaultTolerance, compute_fault_tolerance
 from clusters.core.lost import is_lost
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
-    InstanceSeen,
     ObservedCluster,
     ObservedHost,
+    ObservedImage,
+    ObservedInstance,
     RunState,
 )
-from clusters.core.plan import render
+from clusters.core.plan import format_plan
 from clusters.core.plan.replacing import plan_replace, with_replacement
 from clusters.core.replaceable import replace_problems
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
 from clusters.queries.confirmation import plan_fingerprint
-from clusters.queries.member_lookup import member_name
+from clusters.queries.member_lookup import resolve_member_name
 from clusters.queries.previews import PlannedStep, planned_step
 
 
@@ -29,7 +29,7 @@ from clusters.queries.previews import PlannedStep, planned_step
 class Replacement:
     """One member that would be replaced, by what was last seen of its cluster.
 
-    `continues`: an earlier attempt got stuck after the new member had joined. `ledger`
+    `continues`: an earlier attempt got stuck after the new member had joined. `compute_fault_tolerance`
     says what the cluster survives meanwhile.
     """
 
@@ -39,17 +39,17 @@ class Replacement:
     generation: int
     is_lost: bool
     continues: bool
-    ledger: Ledger
+    ledger: FaultTolerance
     problems: tuple[Problem, ...]
     steps: tuple[PlannedStep, ...]
     text: str
     fingerprint: str = ""
 
 
-def replacement(name: str, member: str) -> Replacement:
+def preview_replacement(name: str, member: str) -> Replacement:
     """The plan, with all that stands against it; NotFoundError for strangers."""
     if cluster := Cluster.objects.filter(name=name).first():
-        member = member_name(cluster.to_spec(), member)
+        member = resolve_member_name(cluster.to_spec(), member)
     row = (
         Member.objects.select_related("cluster", "host")
         .filter(cluster__name=name, name=member)
@@ -65,13 +65,13 @@ def replacement(name: str, member: str) -> Replacement:
             code="no_such_member",
         )
     spec = row.cluster.to_spec()
-    seen = _seen(row.cluster)
+    seen = _observations(row.cluster)
     serving = {one for one, look in seen.items() if look.facts.get("serves")}
-    has_lost = member in seen and _has_lost(seen[member])
+    has_lost = member in seen and _has_lost_data(seen[member])
     continues = spec.member(member).role == Role.LEARNER and not has_lost
     target = with_replacement(spec, {"member": member, "continue": continues})
-    steps = plan_replace(target, assumed(target))
-    reserves = ledger(spec, target, serving, steps)
+    steps = plan_replace(target, assumed_state(target))
+    reserves = compute_fault_tolerance(spec, target, serving, steps)
     result = {"member": member, "continue": continues}
     return Replacement(
         cluster=name,
@@ -87,30 +87,30 @@ def replacement(name: str, member: str) -> Replacement:
             )
         ),
         steps=tuple(map(planned_step, steps)),
-        text=render(steps),
+        text=format_plan(steps),
         fingerprint=plan_fingerprint(row.cluster, reserves, result),
     )
 
 
-def _seen(cluster: Cluster) -> dict[str, Observation]:
+def _observations(cluster: Cluster) -> dict[str, Observation]:
     rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
     return {row.member.name: row for row in rows if row.member is not None}
 
 
-def _has_lost(seen: Observation) -> bool:
+def _has_lost_data(seen: Observation) -> bool:
     """Nothing but another copy of its data brings it back."""
     serves, cause = seen.facts.get("serves"), seen.facts.get("cause", "")
     return not serves and is_lost(seen.status, cause)
 
 
-def assumed(
+def assumed_state(
     spec: ClusterSpec,
     there: Collection[MemberSpec] = (),
     lacking: Collection[str] = (),
 ) -> ObservedCluster:
     """The image is still there, since members ran on it, but on hosts that are
     `lacking` another one; `there` are the members that run."""
-    image = ImageSeen(id="", reference="", pinned="")
+    image = ObservedImage(id="", reference="", pinned="")
     names = [(member.host, spec.instance(member)) for member in there]
     hosts = {
         host: ObservedHost(
@@ -118,7 +118,7 @@ def assumed(
             facts=HostFacts(usable=True),
             image=None if host in lacking else image,
             instances={
-                name: InstanceSeen(id="", name=name, state=RunState.RUNNING)
+                name: ObservedInstance(id="", name=name, state=RunState.RUNNING)
                 for where, name in names
                 if where == host
             },

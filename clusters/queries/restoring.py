@@ -5,16 +5,16 @@ from collections.abc import Iterator
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.option_changes import QUOTA
 from clusters.core.releases import Version
-from clusters.core.sizes import in_unit, unit
+from clusters.core.sizes import format_in_unit, get_unit_name
 from clusters.core.snapshots import Manifest
 from clusters.core.space import DEFAULT_QUOTA
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Snapshot
-from clusters.queries.cluster_rows import facts_of
+from clusters.queries.cluster_rows import observed_facts
 
 
-def cluster_of(row: Snapshot) -> Cluster:
+def snapshot_cluster(row: Snapshot) -> Cluster:
     """The cluster that a snapshot is of; NotFoundError once it was deleted."""
     known = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
     is_there = row.cluster_uuid in known  # which may be no UUID at all
@@ -45,13 +45,13 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
             "The snapshot size is {size} {unit}, and the quota of {name} is {quota} "
             "{unit}. The restored cluster refuses writes until you raise the quota or "
             "free space.",
-            size=in_unit(taken.size, taken.size),
-            quota=in_unit(quota, taken.size),
-            unit=unit(taken.size),
+            size=format_in_unit(taken.size, taken.size),
+            quota=format_in_unit(quota, taken.size),
+            unit=get_unit_name(taken.size),
             name=spec.name,
         )
         yield Problem(field="accept", code="exceeds_quota", text=text, can_accept=True)
-    has_auth = facts_of(cluster).get("authentication")
+    has_auth = observed_facts(cluster).get("authentication")
     if not taken.authentication and (
         cluster.sealed_login if has_auth is None else has_auth
     ):
@@ -84,7 +84,7 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
         yield Problem(field="snapshot", code="snapshot_newer", text=text)
 
 
-def away_problems(cluster: Cluster) -> Iterator[Problem]:
+def unreachable_host_problems(cluster: Cluster) -> Iterator[Problem]:
     """All members get other data, so all of their hosts must be there."""
     rows = Host.objects.filter(members__cluster=cluster, observation__isnull=False)
     away = rows.exclude(observation__status="usable").order_by("name").distinct()

@@ -4,19 +4,19 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from uuid import UUID
 
-from clusters.core.default_host import best_host
-from clusters.core.readable import release_for
+from clusters.core.default_host import choose_default_host
+from clusters.core.readable import choose_restore_version
 from clusters.core.releases import known_version
 from clusters.core.request import ClusterRequest
 from clusters.core.snapshots import Manifest
 from clusters.core.spec import ClusterSpec
 from clusters.core.topology import FIRST_PORT, LAST_PORT
 from clusters.models import Cluster, Host, Operation, Snapshot
-from clusters.queries.offers import host_offers
-from clusters.queries.snapshots import kept_snapshot
+from clusters.queries.offers import host_candidates
+from clusters.queries.snapshots import get_snapshot
 
 # What a manifest says of its cluster, and how. Anybody can write one.
-_LIKE: Mapping[str, type] = {
+_INHERITED_FIELDS: Mapping[str, type] = {
     "size": int,
     "version": str,
     "hosts": list,
@@ -29,7 +29,7 @@ _LIKE: Mapping[str, type] = {
 }
 
 
-def request_like(
+def request_from_snapshot(
     row: Snapshot, name: str, hosts: Sequence[str], accept: Sequence[str]
 ) -> ClusterRequest:
     """The request for a cluster like the one that the snapshot is of.
@@ -40,12 +40,12 @@ def request_like(
     create = taken.create
     like: dict[str, Any] = {
         field: create[field]
-        for field, kind in _LIKE.items()
+        for field, kind in _INHERITED_FIELDS.items()
         if isinstance(create.get(field), kind)
     }
-    places = tuple(hosts) or _known(like.get("hosts", ()))
+    places = tuple(hosts) or _existing_hosts(like.get("hosts", ()))
     if taken.uploaded:
-        like["version"] = _release_for(taken, places)
+        like["version"] = _choose_release(taken, places)
     elif written := known_version(str(taken.etcd_version)):
         # A snapshot taken before an upgrade has the upgrade's target in `create`.
         like["version"] = str(written)
@@ -66,8 +66,8 @@ def request_like(
 
 def default_request(snapshot_id: UUID | str) -> ClusterRequest:
     """What the new cluster gets if the user changes nothing."""
-    row = kept_snapshot(snapshot_id)
-    return request_like(row, row.cluster_name, (), ())
+    row = get_snapshot(snapshot_id)
+    return request_from_snapshot(row, row.cluster_name, (), ())
 
 
 def _is_deleted(row: Snapshot) -> bool:
@@ -107,15 +107,15 @@ def _is_port_pair(pair: object) -> bool:
             return False
 
 
-def _release_for(taken: Manifest, hosts: Sequence[str]) -> str:
+def _choose_release(taken: Manifest, hosts: Sequence[str]) -> str:
     """Nobody has chosen one: what its hosts have decides."""
-    offers = host_offers()
-    names = hosts or [best_host(offers.values())]
+    offers = host_candidates()
+    names = hosts or [choose_default_host(offers.values())]
     chosen = [offers[name] for name in names if name in offers]
-    return release_for(taken.etcd_version, chosen)
+    return choose_restore_version(taken.etcd_version, chosen)
 
 
-def _known(hosts: Sequence[Any]) -> tuple[str, ...]:
+def _existing_hosts(hosts: Sequence[Any]) -> tuple[str, ...]:
     """The same hosts, unless one is not there any more."""
     names = tuple(host for host in hosts if isinstance(host, str))
     there = set(Host.objects.filter(name__in=names).values_list("name", flat=True))

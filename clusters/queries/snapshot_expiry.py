@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 
 from django.utils import timezone
 
-from clusters.core.keeping import Taken, expiry
+from clusters.core.keeping import RetentionEntry, predict_expiry
 from clusters.models import Snapshot, SnapshotSchedule
 
 
 def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
     """By key, for the snapshots of these existing clusters that retention deletes."""
-    taken: dict[str, list[Taken]] = defaultdict(list)
+    taken: dict[str, list[RetentionEntry]] = defaultdict(list)
     for row in Snapshot.objects.filter(cluster_uuid__in=clusters, deleted_at=None):
         taken[row.cluster_uuid].append(row.as_taken())
     foreign = Snapshot.objects.filter(
@@ -25,6 +25,8 @@ def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
         for one in SnapshotSchedule.objects.filter(
             cluster__pk__in=clusters, is_stale=False
         )
-        for key, at in expiry(taken[str(one.pk)], one.rule, one.hours, now).items()
+        for key, at in predict_expiry(
+            taken[str(one.pk)], one.rule, one.hours, now
+        ).items()
         if key not in permanent
     }

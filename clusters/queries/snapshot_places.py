@@ -9,12 +9,12 @@ from django.db.models import Count, Sum
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
 from clusters.models import Host, Place, Snapshot
-from clusters.queries.offers import machine_of
-from clusters.queries.texts import stored
+from clusters.queries.offers import machine_key
+from clusters.queries.texts import translate_stored
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class PlaceRow:
+class DestinationRow:
     """One place. `usable` is None until it was opened; `waiting` snapshots are yet to
     be copied there."""
 
@@ -36,12 +36,12 @@ class PlaceRow:
     on_panel_disk: bool = False
 
 
-def place_list() -> tuple[PlaceRow, ...]:
+def destination_list() -> tuple[DestinationRow, ...]:
     return tuple(_row(place) for place in Place.objects.order_by("name"))
 
 
-def place_row(name: str) -> PlaceRow:
-    return _row(find_place(name))
+def destination_row(name: str) -> DestinationRow:
+    return _row(find_destination(name))
 
 
 def is_on_one_machine(cluster: str) -> bool:
@@ -49,7 +49,7 @@ def is_on_one_machine(cluster: str) -> bool:
     if Place.objects.filter(on_panel_disk=False).exists():
         return False
     hosts = Host.objects.filter(members__cluster__name=cluster)
-    return not any(map(machine_of, hosts))
+    return not any(map(machine_key, hosts))
 
 
 def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
@@ -66,7 +66,7 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
     return (Problem(field="accept", code="foreign_copy", text=text, can_accept=True),)
 
 
-def find_place(name: str) -> Place:
+def find_destination(name: str) -> Place:
     place = Place.objects.filter(name=name[:100]).first()
     if place is None:
         text = say("There is no backup destination named {name}.", name=name[:60])
@@ -74,20 +74,20 @@ def find_place(name: str) -> Place:
     return place
 
 
-def name_taken(name: str) -> tuple[Problem, ...]:
+def destination_name_problems(name: str) -> tuple[Problem, ...]:
     if not Place.objects.filter(name=name).exists():
         return ()
     text = say("A backup destination named {name} already exists.", name=name)
     return (Problem(field="name", code="name_taken", text=text),)
 
 
-def _row(place: Place) -> PlaceRow:
+def _row(place: Place) -> DestinationRow:
     kept = Snapshot.objects.filter(copies__place=place, deleted_at=None).aggregate(
         count=Count("pk"), size=Sum("size")
     )
     here = Snapshot.objects.filter(is_here=True, deleted_at=None)
     where = place.address
-    return PlaceRow(
+    return DestinationRow(
         name=place.name,
         address=where.address,
         endpoint=where.server if where.is_bucket else "",
@@ -97,8 +97,8 @@ def _row(place: Place) -> PlaceRow:
         on_panel_disk=place.on_panel_disk,
         usable=None if place.looked_at is None else not place.code,
         code=place.code,
-        reason=stored(place.reason),
-        cure=stored(place.cure),
+        reason=translate_stored(place.reason),
+        cure=translate_stored(place.cure),
         copies=kept["count"],
         size=kept["size"] or 0,
         waiting=here.exclude(copies__place=place).count(),

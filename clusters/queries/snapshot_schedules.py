@@ -7,16 +7,16 @@ from datetime import datetime, timedelta
 from django.utils import timezone
 
 from clusters.core.errors import Problem
-from clusters.core.keeping import Rule, dropped
+from clusters.core.keeping import RetentionRule, select_expired
 from clusters.core.text import say, say_count
 from clusters.models import Snapshot, SnapshotSchedule
 from clusters.queries.cluster_rows import find_cluster
-from clusters.queries.snapshots import SnapshotRow, rows_of
+from clusters.queries.snapshots import SnapshotRow, snapshot_rows
 
-LONGEST_HOURS = 720
-MOST_KEPT = 1000
+MAX_INTERVAL_HOURS = 720
+MAX_RETAINED = 1000
 # So many are named in a sentence; a page lists them all.
-_NAMED = 3
+_MAX_NAMED = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,7 +41,7 @@ def snapshot_schedule(name: str) -> ScheduleView:
     cluster = find_cluster(name)
     row = SnapshotSchedule.objects.filter(cluster=cluster).first()
     if row is None:
-        rule = Rule()
+        rule = RetentionRule()
         return ScheduleView(
             hours=None, hourly=rule.hourly, daily=rule.daily, weekly=rule.weekly
         )
@@ -56,58 +56,58 @@ def snapshot_schedule(name: str) -> ScheduleView:
     )
 
 
-def change_of_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
+def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
     """As it would be; whatever is not named stays."""
     now = snapshot_schedule(name)
     hours = changes.get("hours", now.hours or 1)
-    rule = Rule(
-        hourly=_wanted(changes, "hourly", now.hourly),
-        daily=_wanted(changes, "daily", now.daily),
-        weekly=_wanted(changes, "weekly", now.weekly),
+    rule = RetentionRule(
+        hourly=_value_or_current(changes, "hourly", now.hourly),
+        daily=_value_or_current(changes, "daily", now.daily),
+        weekly=_value_or_current(changes, "weekly", now.weekly),
     )
     wrong = tuple(_problems(hours, rule))
-    going = () if wrong or hours is None else _going(name, rule)
+    going = () if wrong or hours is None else _snapshots_to_delete(name, rule)
     return ScheduleView(
         hours=hours,
         hourly=rule.hourly,
         daily=rule.daily,
         weekly=rule.weekly,
         going=going,
-        problems=wrong or tuple(_losses(going)),
+        problems=wrong or tuple(_deletion_warnings(going)),
     )
 
 
-def _wanted(changes: Mapping[str, int | None], name: str, now: int) -> int:
+def _value_or_current(changes: Mapping[str, int | None], name: str, now: int) -> int:
     wanted = changes.get(name)
     return now if wanted is None else wanted
 
 
-def _going(name: str, rule: Rule) -> tuple[SnapshotRow, ...]:
+def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, ...]:
     cluster = find_cluster(name)
     kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     taken = [row.as_taken() for row in kept]
-    keys = [one.key for one in dropped(taken, rule, timezone.now().timestamp())]
-    return rows_of(kept.filter(key__in=keys))
+    keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
+    return snapshot_rows(kept.filter(key__in=keys))
 
 
-def _problems(hours: int | None, rule: Rule) -> Iterator[Problem]:
-    if hours is not None and not 1 <= hours <= LONGEST_HOURS:
-        text = say("Choose from 1 to {most} hours.", most=LONGEST_HOURS)
+def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
+    if hours is not None and not 1 <= hours <= MAX_INTERVAL_HOURS:
+        text = say("Choose from 1 to {most} hours.", most=MAX_INTERVAL_HOURS)
         yield Problem(field="hours", code="hours_invalid", text=text)
     for name in ("hourly", "daily", "weekly"):
-        if not 0 <= getattr(rule, name) <= MOST_KEPT:
-            text = say("Choose from 0 to {most}.", most=MOST_KEPT)
+        if not 0 <= getattr(rule, name) <= MAX_RETAINED:
+            text = say("Choose from 0 to {most}.", most=MAX_RETAINED)
             yield Problem(field=name, code="number_invalid", text=text)
 
 
-def _losses(going: tuple[SnapshotRow, ...]) -> Iterator[Problem]:
+def _deletion_warnings(going: tuple[SnapshotRow, ...]) -> Iterator[Problem]:
     if not going:
         return
-    names = [f"{row.taken_at:%Y-%m-%d %H:%M}" for row in going[:_NAMED]]
+    names = [f"{row.taken_at:%Y-%m-%d %H:%M}" for row in going[:_MAX_NAMED]]
     text = say_count(
         len(going),
         "This deletes {count} snapshot now: {names}.",
         "This deletes {count} snapshots now: {names}.",
-        names=", ".join([*names, *(["…"] if len(going) > _NAMED else [])]),
+        names=", ".join([*names, *(["…"] if len(going) > _MAX_NAMED else [])]),
     )
     yield Problem(field="hourly", code="snapshots_go", text=text, can_accept=True)

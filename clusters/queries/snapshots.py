@@ -18,23 +18,28 @@ from django.db.models import (
 from django.utils import timezone
 
 from clusters.core.errors import NotFoundError
-from clusters.core.proof import in_words
-from clusters.core.snapshots import Manifest, agreement, file_of, reason_label
+from clusters.core.proof import describe_verification
+from clusters.core.snapshots import (
+    Manifest,
+    describe_agreement,
+    reason_label,
+    snapshot_file_path,
+)
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
-from clusters.models.operation import FAILURES, Kind
+from clusters.models.operation import FAILED_STATES, OperationKind
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.snapshot_expiry import expiry_times
-from clusters.queries.texts import stored, translate
+from clusters.queries.texts import translate, translate_stored
 
 PAGE_SIZE = 50
 # One a day is proven, and it was taken within the hour before.
-_PROOF_AGES = timedelta(days=2)
+_MAX_BACKUP_AGE = timedelta(days=2)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SnapshotRow:
-    """One snapshot. `agreement` says whether all members held the same; `is_sound`
+    """One snapshot. `describe_agreement` says whether all members held the same; `is_sound`
     whether that is as it should be. `proof` says what came of a test
     restore. Its cluster `is_there` unless it was deleted; one that was `uploaded` is of
     none. `places` have a copy; one that is not `is_here` must be brought back before it
@@ -93,9 +98,9 @@ def snapshot_list(
 
     Of all clusters that had a name, or of this very one, or of all.
     """
-    rows = _kept(cluster, cluster_uuid)
+    rows = _snapshots(cluster, cluster_uuid)
     if before:
-        last = kept_snapshot(before)
+        last = get_snapshot(before)
         same = Q(taken_at=last.taken_at, pk__lt=last.pk)
         rows = rows.filter(Q(taken_at__lt=last.taken_at) | same)
     found = list(rows.order_by("-taken_at", "-pk")[: limit + 1])
@@ -104,14 +109,14 @@ def snapshot_list(
 
 
 def snapshot_total(*, cluster: str = "", cluster_uuid: str = "") -> SnapshotTotal:
-    rows = _kept(cluster, cluster_uuid).filter(is_here=True)
+    rows = _snapshots(cluster, cluster_uuid).filter(is_here=True)
     return SnapshotTotal(
         count=rows.count(), size=rows.aggregate(n=Sum("size"))["n"] or 0
     )
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ProofView:
+class VerificationView:
     """The newest snapshot of a cluster that was restored on trial, and how long that
     took; `is_old` when it says little about today."""
 
@@ -121,7 +126,7 @@ class ProofView:
     is_old: bool
 
 
-class _WrittenId(Func):
+class _UuidText(Func):
     """An ID as manifests have it. SQLite keeps those of clusters without hyphens."""
 
     template = "CAST(%(expressions)s AS text)"
@@ -133,28 +138,28 @@ class _WrittenId(Func):
         return self.as_sql(compiler, connection, template=" || '-' || ".join(cut))
 
 
-def newest_proven() -> Subquery:
+def newest_verified() -> Subquery:
     """When the last proven snapshot of each cluster in a question was taken."""
-    proven = _proven(_WrittenId(OuterRef("pk")))
+    proven = _verified(_UuidText(OuterRef("pk")))
     return Subquery(proven.values("taken_at")[:1])
 
 
 def is_old(taken_at: datetime) -> bool:
     """Whether a snapshot says little about today."""
-    return timezone.now() - taken_at > _PROOF_AGES
+    return timezone.now() - taken_at > _MAX_BACKUP_AGE
 
 
-def _proven(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
+def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
     rows = Snapshot.objects.filter(deleted_at=None, cluster_uuid=cluster_uuid)
     return rows.exclude(proven_at=None).order_by("-taken_at")
 
 
-def last_proof(cluster_uuid: str) -> ProofView | None:
+def last_verification(cluster_uuid: str) -> VerificationView | None:
     """What one can rely on when the worst happens."""
-    row = _proven(cluster_uuid).first()
+    row = _verified(cluster_uuid).first()
     if row is None or row.proven_at is None:
         return None
-    return ProofView(
+    return VerificationView(
         taken_at=row.taken_at,
         proven_at=row.proven_at,
         seconds=max(int(row.manifest["proof"]["seconds"]), 1),
@@ -162,27 +167,27 @@ def last_proof(cluster_uuid: str) -> ProofView | None:
     )
 
 
-def failed_test(cluster_uuid: str) -> str:
+def verification_failure(cluster_uuid: str) -> str:
     """Why the cluster's latest test restore failed; empty if it did not."""
-    failed = _failed_tests().filter(cluster__pk=cluster_uuid).last()
+    failed = _failed_verifications().filter(cluster__pk=cluster_uuid).last()
     if failed is None:
         return ""
     since = failed.created_at.replace(microsecond=0)
-    passed = _proven(cluster_uuid).filter(proven_at__gte=since)
-    return "" if passed.exists() else stored(failed.explanation)
+    passed = _verified(cluster_uuid).filter(proven_at__gte=since)
+    return "" if passed.exists() else translate_stored(failed.explanation)
 
 
-def _failed_tests() -> QuerySet[Operation]:
+def _failed_verifications() -> QuerySet[Operation]:
     """Oldest first. A test that could not start its member leaves no other record."""
-    tests = Operation.objects.filter(kind=Kind.PROVE, state__in=FAILURES)
+    tests = Operation.objects.filter(kind=OperationKind.PROVE, state__in=FAILED_STATES)
     return tests.order_by("created_at")
 
 
 def snapshot_row(snapshot_id: uuid.UUID) -> SnapshotRow:
-    return _rows([kept_snapshot(snapshot_id)])[0]
+    return _rows([get_snapshot(snapshot_id)])[0]
 
 
-def rows_of(rows: QuerySet[Snapshot]) -> tuple[SnapshotRow, ...]:
+def snapshot_rows(rows: QuerySet[Snapshot]) -> tuple[SnapshotRow, ...]:
     """As they are shown, newest first."""
     return _rows(list(rows.order_by("-taken_at", "-pk")))
 
@@ -192,7 +197,7 @@ def cluster_uuid(name: str) -> str:
     return str(find_cluster(name).pk)
 
 
-def _kept(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
+def _snapshots(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
     rows = Snapshot.objects.filter(deleted_at=None)
     rows = rows.prefetch_related("copies__place")
     if cluster:
@@ -200,10 +205,10 @@ def _kept(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
     return rows.filter(cluster_uuid=cluster_uuid) if cluster_uuid else rows
 
 
-def kept_snapshot(written: uuid.UUID | str) -> Snapshot:
+def get_snapshot(written: uuid.UUID | str) -> Snapshot:
     """By its ID; NotFoundError, also once somebody has deleted it."""
     try:
-        row = _kept("", "").filter(pk=uuid.UUID(str(written))).first()
+        row = _snapshots("", "").filter(pk=uuid.UUID(str(written))).first()
     except ValueError:
         row = None
     if row is None:
@@ -211,16 +216,18 @@ def kept_snapshot(written: uuid.UUID | str) -> Snapshot:
     return row
 
 
-def _alive() -> frozenset[str]:
+def _existing_cluster_ids() -> frozenset[str]:
     return frozenset(map(str, Cluster.objects.values_list("pk", flat=True)))
 
 
 def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
     if not rows:
         return ()
-    alive = _alive()
+    alive = _existing_cluster_ids()
     expiry = expiry_times({row.cluster_uuid for row in rows} & alive)
-    tests = _failed_tests().filter(cluster_name__in={row.cluster_name for row in rows})
+    tests = _failed_verifications().filter(
+        cluster_name__in={row.cluster_name for row in rows}
+    )
     failed = {test.request.get("snapshot"): test for test in tests}
     return tuple(_row(r, alive, expiry.get(r.key), failed.get(r.key)) for r in rows)
 
@@ -232,7 +239,7 @@ def _row(
     failed: Operation | None,
 ) -> SnapshotRow:
     taken = Manifest.from_json(row.manifest)
-    proof = in_words(taken)
+    proof = describe_verification(taken)
     if failed and not taken.proof:
         why = Text.from_json(failed.explanation)
         proof = say("verification failed: {why}", why=why)
@@ -246,7 +253,7 @@ def _row(
         size=row.size,
         member=taken.member,
         etcd_version=taken.etcd_version,
-        agreement=translate(agreement(taken)),
+        agreement=translate(describe_agreement(taken)),
         is_sound=taken.is_consistent,
         pinned=row.pinned,
         reason=str(taken.reason),
@@ -257,7 +264,7 @@ def _row(
         proof_failed=bool(failed or taken.proof) and not taken.is_verified,
         proven_at=row.proven_at,
         sha256=taken.sha256,
-        path=file_of(row.key),
+        path=snapshot_file_path(row.key),
         manifest=row.manifest,
         is_there=row.cluster_uuid in alive,
         uploaded=taken.uploaded,

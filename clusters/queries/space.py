@@ -6,10 +6,10 @@ from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 from clusters.core.retention import auto_compacts
-from clusters.core.space import DAY, MONTH, Resolution, Sample, time_left
+from clusters.core.space import DAY, MONTH, Resolution, Sample, seconds_until_full
 from clusters.core.text import say, say_count
 from clusters.models import Cluster
-from clusters.queries.cluster_rows import facts_of, find_cluster
+from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.texts import translate
 
 _HOUR, _DAY = 3_600, 86_400
@@ -17,7 +17,7 @@ _HOUR, _DAY = 3_600, 86_400
 _IN_HOURS = 2 * _DAY
 
 
-class SizeThen(NamedTuple):
+class SizeSample(NamedTuple):
     """The largest database of a cluster at one moment, in bytes."""
 
     at: datetime
@@ -40,17 +40,17 @@ class DatabaseSpace:
     quota: int | None
     full_at: datetime | None
     outlook: str
-    day: tuple[SizeThen, ...]
-    month: tuple[SizeThen, ...]
+    day: tuple[SizeSample, ...]
+    month: tuple[SizeSample, ...]
     compaction_note: str = ""
 
 
 def database_space(name: str) -> DatabaseSpace:
     cluster = find_cluster(name)
-    now: Mapping[str, Any] = facts_of(cluster).get("space") or {}
+    now: Mapping[str, Any] = observed_facts(cluster).get("space") or {}
     size, in_use, quota = (now.get(key) for key in ("size", "in_use", "quota"))
     day, month = _samples(cluster, DAY), _samples(cluster, MONTH)
-    left = _left(day, quota) or _left(month, quota)
+    left = _seconds_until_full(day, quota) or _seconds_until_full(month, quota)
     return DatabaseSpace(
         size=size,
         in_use=in_use,
@@ -76,14 +76,14 @@ def _compaction_note(cluster: Cluster) -> str:
     return translate(text)
 
 
-def _samples(cluster: Cluster, resolution: Resolution) -> tuple[SizeThen, ...]:
+def _samples(cluster: Cluster, resolution: Resolution) -> tuple[SizeSample, ...]:
     rows = cluster.space_samples.filter(every=resolution.every)
-    return tuple(map(SizeThen._make, rows.values_list("at", "size", "in_use")))
+    return tuple(map(SizeSample._make, rows.values_list("at", "size", "in_use")))
 
 
-def _left(sizes: Sequence[SizeThen], quota: int | None) -> float | None:
+def _seconds_until_full(sizes: Sequence[SizeSample], quota: int | None) -> float | None:
     samples = [Sample(then.at.timestamp(), then.size, then.in_use) for then in sizes]
-    return time_left(samples, quota)
+    return seconds_until_full(samples, quota)
 
 
 def _outlook(left: float) -> str:

@@ -7,15 +7,15 @@ from typing import Any
 from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
 
 from clusters.core.errors import NotFoundError
-from clusters.core.operations import kinds
+from clusters.core.operations import select_kinds
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
 from clusters.models.discovery_token import TokenState
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_rows import cluster_row
-from clusters.queries.texts import stored, translate
+from clusters.queries.texts import translate, translate_stored
 from clusters.queries.tokens import TokenRow, token_list, visible_tokens
-from clusters.queries.verdicts import VerdictView
+from clusters.queries.verdicts import HealthSummaryView
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -43,7 +43,7 @@ class StoreRow:
     anonymous: bool
     fresh_tokens: int
     needed_by: tuple[str, ...]
-    verdict: VerdictView | None
+    verdict: HealthSummaryView | None
     operation: str | None
     seen_at: datetime | None
     created_at: datetime
@@ -85,10 +85,10 @@ def visible_store(
     return replace(page, tokens=visible_tokens(page.tokens, reader))
 
 
-def needed_by(name: str) -> tuple[str, ...]:
+def dependent_clusters(name: str) -> tuple[str, ...]:
     """Clusters whose members may be registering in the store just now."""
-    making = kinds(lambda rules: rules.rolls_back)
-    building = Operation.objects.filter(state__in=ACTIVE, kind__in=making)
+    making = select_kinds(lambda rules: rules.rolls_back)
+    building = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=making)
     waiting = Cluster.objects.filter(ticket__store=name, operations__in=building)
     return tuple(waiting.order_by("name").values_list("name", flat=True).distinct())
 
@@ -114,11 +114,11 @@ def _row(store: Store) -> dict[str, Any]:
         "has_tls": offer.panel_url.startswith("https://"),
         "anonymous": store.anonymous,
         "fresh_tokens": fresh.count(),
-        "needed_by": needed_by(store.name),
+        "needed_by": dependent_clusters(store.name),
         "seen_at": seen.seen_at if seen else None,
         "created_at": store.created_at,
         **_state(store, seen),
-        **_managed(store, facts),
+        **_managed_fields(store, facts),
     }
 
 
@@ -136,13 +136,13 @@ def _state(store: Store, seen: Observation | None) -> dict[str, Any]:
     return {
         "usable": None if seen is None else seen.status == "usable",
         "code": facts.get("code", ""),
-        "reason": stored(facts.get("reason")),
-        "cure": stored(facts.get("cure")),
+        "reason": translate_stored(facts.get("reason")),
+        "cure": translate_stored(facts.get("cure")),
         "has_login": bool(store.access.user),
     }
 
 
-def _managed(store: Store, facts: dict[str, Any]) -> dict[str, Any]:
+def _managed_fields(store: Store, facts: dict[str, Any]) -> dict[str, Any]:
     """What only a store that the panel runs has."""
     if store.cluster is None:
         return {

@@ -3,21 +3,25 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from clusters.core.request import HostOffer, Places
+from clusters.core.request import DiscoveryResources, HostCandidate
 from clusters.queries.hosts import HostView, host_rows, host_views
-from clusters.queries.offers import offers_of
-from clusters.queries.places import places
+from clusters.queries.offers import build_host_candidates
+from clusters.queries.places import discovery_resources
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Surroundings:
+class ProvisioningEnvironment:
     """The hosts, as people and as drafts see them, and the discovery stores."""
 
     hosts: tuple[HostView, ...]
-    offers: Mapping[str, HostOffer]
-    places: Places
+    offers: Mapping[str, HostCandidate]
+    places: DiscoveryResources
 
 
-def surroundings() -> Surroundings:
+def load_environment() -> ProvisioningEnvironment:
     rows = host_rows()
-    return Surroundings(hosts=host_views(rows), offers=offers_of(rows), places=places())
+    return ProvisioningEnvironment(
+        hosts=host_views(rows),
+        offers=build_host_candidates(rows),
+        places=discovery_resources(),
+    )

@@ -18,14 +18,14 @@ from clusters.queries import words
 _REWORDED = Path(__file__).with_name("reworded.json")
 
 # The values of a sentence that are code words, by their names.
-_CODED: Mapping[str, Callable[[str], str]] = {
-    "kind": words.word,
-    "state": words.word,
-    "step": words.step,
-    "unit": words.unit,
-    "who": words.actor,
-    "words": words.word,
-    "statuses": words.several,
+_PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
+    "kind": words.translate_code,
+    "state": words.translate_code,
+    "step": words.translate_step,
+    "unit": words.translate_unit,
+    "who": words.format_actor,
+    "words": words.translate_code,
+    "statuses": words.translate_codes,
 }
 
 
@@ -34,37 +34,37 @@ def translate(text: Text) -> str:
     if not text:
         return ""
     params = {name: _value(name, value) for name, value in text.params.items()}
-    template = gettext(todays(text.template))
+    template = gettext(current_template(text.template))
     return template.format(**params) if params else template
 
 
-def todays(template: str) -> str:
+def current_template(template: str) -> str:
     """Today's wording of a template that an earlier version stored."""
-    newer = reworded()
+    newer = load_rewordings()
     while template in newer:
         template = newer[template]
     return template
 
 
 @cache
-def reworded() -> Mapping[str, str]:
+def load_rewordings() -> Mapping[str, str]:
     """Each template that was reworded, with what replaced it."""
     table: dict[str, str] = json.loads(_REWORDED.read_text(encoding="utf-8"))
     return table
 
 
-def stored(text: Mapping[str, Any] | None) -> str:
+def translate_stored(text: Mapping[str, Any] | None) -> str:
     """The same, for a sentence as the database keeps it."""
     return translate(Text.from_json(text))
 
 
-def evidence(lines: list[Any]) -> tuple[str, ...]:
+def translate_evidence(lines: list[Any]) -> tuple[str, ...]:
     """What was seen: sentences, and words from outside as they are."""
-    return tuple(stored(x) if isinstance(x, Mapping) else x for x in lines)
+    return tuple(translate_stored(x) if isinstance(x, Mapping) else x for x in lines)
 
 
 def _value(name: str, value: Value) -> str | int | float:
     if isinstance(value, Text):
         return translate(value)
-    read = _CODED.get(name)
+    read = _PARAM_TRANSLATORS.get(name)
     return read(value) if read and isinstance(value, str) else value

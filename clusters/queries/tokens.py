@@ -13,8 +13,8 @@ from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import DiscoveryToken
 from clusters.models.discovery_token import TokenState
-from clusters.models.roles import only_looks
-from clusters.queries.texts import stored
+from clusters.models.roles import is_viewer
+from clusters.queries.texts import translate_stored
 
 PAGE_SIZE = 50
 EXPIRED = "expired"
@@ -62,7 +62,7 @@ def token_list(
     if store:
         rows = rows.filter(store__name=store)
     if before:
-        last = _named(before)
+        last = _find_token(before)
         same = Q(created_at=last.created_at, pk__lt=last.pk)
         rows = rows.filter(Q(created_at__lt=last.created_at) | same)
     found = list(rows.order_by("-created_at", "-pk")[: limit + 1])
@@ -70,13 +70,13 @@ def token_list(
     return tuple(map(_row, page)), (str(page[-1].pk) if len(found) > limit else None)
 
 
-def _named(written: str) -> DiscoveryToken:
+def _find_token(written: str) -> DiscoveryToken:
     try:
         token = DiscoveryToken.objects.filter(pk=uuid.UUID(written)).first()
     except ValueError:
         token = None
     if token is None:
-        raise _missing()
+        raise _not_found()
     return token
 
 
@@ -84,7 +84,7 @@ def token_row(token_id: uuid.UUID) -> TokenRow:
     rows = DiscoveryToken.objects.select_related("store", "created_by")
     token = rows.filter(pk=token_id).first()
     if token is None:
-        raise _missing()
+        raise _not_found()
     return _row(token)
 
 
@@ -92,7 +92,7 @@ def visible_tokens(
     rows: Iterable[TokenRow], reader: AbstractBaseUser | AnonymousUser
 ) -> tuple[TokenRow, ...]:
     """The same rows; for a reader who may only look, without what lets in members."""
-    if not only_looks(reader):
+    if not is_viewer(reader):
         return tuple(rows)
     return tuple(
         replace(row, address="") if row.state == TokenState.FRESH else row
@@ -100,7 +100,7 @@ def visible_tokens(
     )
 
 
-def _missing() -> NotFoundError:
+def _not_found() -> NotFoundError:
     return NotFoundError(say("There is no such token."), code="no_such_token")
 
 
@@ -113,11 +113,11 @@ def _row(token: DiscoveryToken) -> TokenRow:
         address=token.address,
         size=token.size,
         state=_state(token),
-        problem=stored(token.problem),
+        problem=translate_stored(token.problem),
         cluster=token.cluster_name,
         operation=str(token.operation_id) if token.operation_id else None,
         is_own=token.is_own,
-        registrations=tuple(_registered(token.registrations)),
+        registrations=tuple(_registration_rows(token.registrations)),
         created_by=token.created_by.get_username() if token.created_by else "",
         created_at=token.created_at,
         expires_at=token.expires_at,
@@ -131,7 +131,7 @@ def _state(token: DiscoveryToken) -> str:
     return EXPIRED if is_over and token.state == TokenState.FRESH else token.state
 
 
-def _registered(kept: Iterable[dict[str, object]]) -> Iterable[RegistrationRow]:
+def _registration_rows(kept: Iterable[dict[str, object]]) -> Iterable[RegistrationRow]:
     for row in kept:
         urls = row.get("peer_urls")
         yield RegistrationRow(

@@ -8,21 +8,21 @@ from typing import Any
 from django.utils import timezone
 
 from clusters.core.errors import Problem
-from clusters.core.plan.restoring import DAYS_KEPT
+from clusters.core.plan.restoring import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Snapshot
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.restoring import (
-    away_problems,
     in_place_problems,
     restore_problems,
+    unreachable_host_problems,
 )
 from clusters.queries.snapshots import SnapshotRow, snapshot_row
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Earlier:
+class PreRestoreData:
     """The data that the last restore replaced: a snapshot, or else the volumes that
     `spec` names."""
 
@@ -32,7 +32,7 @@ class Earlier:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class EarlierView:
+class PreRestoreView:
     """What a cluster held before a restore; `since` is when that was."""
 
     since: datetime
@@ -40,7 +40,7 @@ class EarlierView:
     snapshot: SnapshotRow | None = None
 
 
-def earlier_of(cluster: Cluster) -> Earlier | None:
+def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
     """None if the cluster was not restored, or the undo has expired."""
     if not cluster.earlier:
         return None
@@ -50,32 +50,32 @@ def earlier_of(cluster: Cluster) -> Earlier | None:
     snapshot = Snapshot.objects.filter(key=key, deleted_at=None).first()
     kept = {old["volume"] for old in cluster.old_data}
     has_volumes = any(spec.volume(member) in kept for member in spec.voters)
-    is_recent = timezone.now() < since + timedelta(days=DAYS_KEPT)
+    is_recent = timezone.now() < since + timedelta(days=PRE_RESTORE_DATA_DAYS)
     if has_volumes or (snapshot and is_recent):
-        return Earlier(spec=spec, since=since, snapshot=snapshot)
+        return PreRestoreData(spec=spec, since=since, snapshot=snapshot)
     return None
 
 
-def earlier_data(name: str) -> EarlierView | None:
-    earlier = earlier_of(find_cluster(name))
+def pre_restore_view(name: str) -> PreRestoreView | None:
+    earlier = find_pre_restore_data(find_cluster(name))
     if earlier is None:
         return None
-    until = earlier.since + timedelta(days=DAYS_KEPT)
+    until = earlier.since + timedelta(days=PRE_RESTORE_DATA_DAYS)
     snapshot = snapshot_row(earlier.snapshot.pk) if earlier.snapshot else None
-    return EarlierView(since=earlier.since, kept_until=until, snapshot=snapshot)
+    return PreRestoreView(since=earlier.since, kept_until=until, snapshot=snapshot)
 
 
-def unsaved_earlier(cluster: Cluster) -> dict[str, Any]:
+def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
     """The part of a request that has the volumes of the previous restore saved first.
     Without a snapshot, nothing would lead to them after another restore."""
-    earlier = earlier_of(cluster)
+    earlier = find_pre_restore_data(cluster)
     return {"earlier": True} if earlier and earlier.snapshot is None else {}
 
 
 def undo_problems(name: str) -> Iterator[Problem]:
     """Errors and warnings about an undo."""
     cluster = find_cluster(name)
-    earlier = earlier_of(cluster)
+    earlier = find_pre_restore_data(cluster)
     if not cluster.earlier:
         text = say("{name} was not restored.", name=name)
         yield Problem(field="name", code="nothing_to_undo", text=text)
@@ -86,4 +86,4 @@ def undo_problems(name: str) -> Iterator[Problem]:
         yield from restore_problems(cluster.to_spec(), earlier.spec.version)
     else:
         yield from in_place_problems(cluster, earlier.snapshot)
-    yield from away_problems(cluster)
+    yield from unreachable_host_problems(cluster)

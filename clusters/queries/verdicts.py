@@ -21,20 +21,20 @@ from django.db.models import (
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan
 
-from clusters.core.concern import Code
+from clusters.core.concern import IssueCode
 from clusters.core.health import ClusterState
 from clusters.core.operations import OPERATIONS
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation, Operation
-from clusters.models.operation import ACTIVE
-from clusters.queries.texts import stored, translate
+from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.texts import translate, translate_stored
 
 READ_ONLY = "read-only"
 # A cluster is looked at every 5 s. What is that old is told, and not believed.
-STALE = timedelta(seconds=60)
+STALE_AFTER = timedelta(seconds=60)
 # By the database's clock, as the look itself; an annotation named `is_fresh`.
-FRESH = Case(
-    When(observation__seen_at__gt=Now() - STALE, then=Value(value=True)),
+IS_FRESH = Case(
+    When(observation__seen_at__gt=Now() - STALE_AFTER, then=Value(value=True)),
     default=Value(value=False),
 )
 
@@ -50,7 +50,7 @@ class NoteView:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class VerdictView:
+class HealthSummaryView:
     """What, why, what to do. `code` names what is wrong beside the count of members."""
 
     state: str
@@ -65,7 +65,7 @@ class VerdictView:
     def label(self) -> str:
         """The state as people see it. For programs, read-only stays `degraded`."""
         codes = {self.code, *(note.code for note in self.notes)}
-        has_alarm = bool(codes & {Code.NO_SPACE, Code.CORRUPT})
+        has_alarm = bool(codes & {IssueCode.NO_SPACE, IssueCode.CORRUPT})
         is_degraded = self.state == ClusterState.DEGRADED
         return READ_ONLY if is_degraded and has_alarm else self.state
 
@@ -76,17 +76,21 @@ class VerdictView:
 
     @property
     def wants_login(self) -> bool:
-        return self.is_shut_out or any(n.code == Code.LOGGED_IN for n in self.notes)
+        return self.is_shut_out or any(
+            n.code == IssueCode.LOGGED_IN for n in self.notes
+        )
 
     @property
     def is_shut_out(self) -> bool:
         """The panel has no login that the cluster takes."""
-        return any(note.code == Code.AUTH_ON for note in self.notes)
+        return any(note.code == IssueCode.AUTH_ON for note in self.notes)
 
 
 def with_state(rows: QuerySet[Cluster]) -> QuerySet:
-    """Clusters with the state that `verdict_of` would give them, as `state`."""
-    running = Operation.objects.filter(cluster_name=OuterRef("name"), state__in=ACTIVE)
+    """Clusters with the state that `get_health_summary` would give them, as `state`."""
+    running = Operation.objects.filter(
+        cluster_name=OuterRef("name"), state__in=ACTIVE_STATES
+    )
     busy = [
         When(Exists(running.filter(kind=kind)), then=Value(rules.state.value))
         for kind, rules in OPERATIONS.items()
@@ -95,7 +99,7 @@ def with_state(rows: QuerySet[Cluster]) -> QuerySet:
     seen = When(is_fresh=True, then=F("observation__status"))
     unknown = Value(ClusterState.UNKNOWN.value)
     shown = Case(*busy, seen, default=unknown, output_field=CharField())
-    return rows.annotate(is_fresh=FRESH, state=shown)
+    return rows.annotate(is_fresh=IS_FRESH, state=shown)
 
 
 def exception_ids() -> QuerySet:
@@ -105,7 +109,7 @@ def exception_ids() -> QuerySet:
     """
     clusters = Cluster.objects.order_by().values("pk")
     observed = Observation.objects.filter(cluster__isnull=False).values("cluster")
-    active = Operation.objects.filter(state__in=ACTIVE).values("cluster_name")
+    active = Operation.objects.filter(state__in=ACTIVE_STATES).values("cluster_name")
     # The comparison of the counts spares the scan when every cluster is observed.
     unobserved = clusters.filter(
         GreaterThan(_row_count(clusters), _row_count(observed)),
@@ -115,7 +119,7 @@ def exception_ids() -> QuerySet:
         clusters.filter(name__in=active),
         observed.filter(status__lt=ClusterState.HEALTHY),
         observed.filter(status__gt=ClusterState.HEALTHY),
-        observed.filter(status=ClusterState.HEALTHY, seen_at__lte=Now() - STALE),
+        observed.filter(status=ClusterState.HEALTHY, seen_at__lte=Now() - STALE_AFTER),
         unobserved,
         all=True,
     )
@@ -126,20 +130,22 @@ def _row_count(rows: QuerySet) -> Subquery:
     return Subquery(rows.values(count=count))
 
 
-def verdict_of(cluster: Cluster, running: Operation | None) -> VerdictView:
+def get_health_summary(
+    cluster: Cluster, running: Operation | None
+) -> HealthSummaryView:
     """What is being done, otherwise what was seen, unless that is long ago."""
     if running is not None and (state := running.rules.state):
         what = translate(running.rules.state_message)
-        return VerdictView(state=state.value, what=what, why="", do="")
+        return HealthSummaryView(state=state.value, what=what, why="", do="")
     seen = getattr(cluster, "observation", None)
     facts = seen.facts if seen else {}
     if seen is not None and not vars(cluster)["is_fresh"]:
-        return _out_of_date(facts)
-    return VerdictView(
+        return _stale_summary(facts)
+    return HealthSummaryView(
         state=seen.status if seen else ClusterState.UNKNOWN.value,
-        what=stored(facts.get("what")) or translate(say("Not checked yet.")),
-        why=stored(facts.get("why")),
-        do=stored(facts.get("do")),
+        what=translate_stored(facts.get("what")) or translate(say("Not checked yet.")),
+        why=translate_stored(facts.get("why")),
+        do=translate_stored(facts.get("do")),
         code=facts.get("code", ""),
         commands=tuple(facts.get("commands", ())),
         notes=tuple(map(_note, facts.get("notes", ()))),
@@ -149,15 +155,15 @@ def verdict_of(cluster: Cluster, running: Operation | None) -> VerdictView:
 def _note(kept: Mapping[str, Any]) -> NoteView:
     return NoteView(
         code=kept["code"],
-        what=stored(kept["what"]),
-        do=stored(kept["do"]),
+        what=translate_stored(kept["what"]),
+        do=translate_stored(kept["do"]),
         commands=tuple(kept["commands"]),
     )
 
 
-def _out_of_date(facts: Mapping[str, Any]) -> VerdictView:
-    seconds = int(STALE.total_seconds())
-    return VerdictView(
+def _stale_summary(facts: Mapping[str, Any]) -> HealthSummaryView:
+    seconds = int(STALE_AFTER.total_seconds())
+    return HealthSummaryView(
         state=ClusterState.UNKNOWN.value,
         what=translate(say("Last checked more than {seconds} s ago.", seconds=seconds)),
         why=translate(

@@ -5,15 +5,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from clusters.core.container_settings import ContainerChanges
-from clusters.core.member_rules import Seen
-from clusters.core.option_changes import Changes
-from clusters.core.request import HostOffer
+from clusters.core.member_rules import ObservedMembers
+from clusters.core.option_changes import OptionChanges
+from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Wish:
+class ChangeRequest:
     """What is asked of the members of a cluster.
 
     `member` is the one that it is about. A new one is called `name` and runs on one of
@@ -26,12 +26,12 @@ class Wish:
     person decides. `no_snapshot`: none is taken before an upgrade or a shrinking.
     """
 
-    kind: Kind
+    kind: OperationKind
     member: str = ""
     name: str = ""
     size: int = 0
     hosts: tuple[str, ...] = ()
-    options: Changes = field(default_factory=dict)
+    options: OptionChanges = field(default_factory=dict)
     container: ContainerChanges = field(default_factory=dict)
     keeps: bool = False
     version: str = ""
@@ -41,13 +41,13 @@ class Wish:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Question:
+class ChangeContext:
     """A wish with all that it is judged by."""
 
     spec: ClusterSpec
-    change_request: Wish
-    observed: Seen
-    candidates: Mapping[str, HostOffer]
+    change_request: ChangeRequest
+    observed: ObservedMembers
+    candidates: Mapping[str, HostCandidate]
     manual_changes: Mapping[str, Any]
     db_size: int
     has_authentication: bool = False

@@ -2,7 +2,7 @@
 
 from django.utils.translation import gettext, gettext_noop
 
-_WORDS = frozenset(
+_CODES = frozenset(
     (
         # What is done to a cluster
         gettext_noop("create"),
@@ -144,29 +144,29 @@ _WORDS = frozenset(
 )
 
 
-def word(code: str) -> str:
+def translate_code(code: str) -> str:
     """A code word in the reader's language; anything else as it is."""
-    return gettext(code) if code in _WORDS else code
+    return gettext(code) if code in _CODES else code
 
 
-def step(key: str) -> str:
+def translate_step(key: str) -> str:
     """What a step does and to what: the first of its words is the kind."""
     kind, space, target = key.partition(" ")
-    return f"{word(kind)}{space}{target}"
+    return f"{translate_code(kind)}{space}{target}"
 
 
-def unit(name: str) -> str:
+def translate_unit(name: str) -> str:
     """A unit of numbers with the blank before it."""
-    return name.replace(name.strip(), word(name.strip()))
+    return name.replace(name.strip(), translate_code(name.strip()))
 
 
-def actor(name: str) -> str:
+def format_actor(name: str) -> str:
     """Who asked: a person's name, or in brackets the door when it was nobody's."""
     if not name.startswith("("):
         return name
-    return gettext("({door})").replace("{door}", word(name[1:-1]))
+    return gettext("({door})").replace("{door}", translate_code(name[1:-1]))
 
 
-def several(codes: str) -> str:
+def translate_codes(codes: str) -> str:
     """Code words with commas between them."""
-    return gettext(", ").join(word(code) for code in codes.split(", "))
+    return gettext(", ").join(translate_code(code) for code in codes.split(", "))

@@ -17,48 +17,48 @@ from pathlib import Path
 from typing import BinaryIO, cast
 
 from clusters.core.errors import SpecError
-from clusters.core.sizes import DISK_NEEDED, in_unit, unit
+from clusters.core.sizes import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.text import say
-from clusters.disk import refusals_told
+from clusters.disk import translate_os_errors
 from clusters.snapshots.checksum import Checksum
-from clusters.snapshots.pages import mapped, newest_meta
+from clusters.snapshots.pages import map_file, newest_meta
 from clusters.snapshots.strangers import (
-    BEGINNING,
     MEMBER_DATABASE,
-    packing_of,
-    refuse,
-    wrong_beginning,
-    wrong_end,
+    SNIFF_BYTES,
+    detect_archive_format,
+    diagnose_bad_checksum,
+    diagnose_header,
+    upload_error,
 )
 from clusters.snapshots.unpacking import Unpacker
 
 # No key of a snapshot begins so: no list has what is in it.
-_FOLDER = ".arriving"
+_STAGING_FOLDER = ".arriving"
 _PART, _NAME, _LOCK = ".part", "data", ".lock"
 # So often it is seen whether there is room for more.
-_LOOK_BYTES = 16 * 1024**2
+_SPACE_CHECK_BYTES = 16 * 1024**2
 
 
-class Arriving:
+class UploadStaging:
     """All files that come to a folder of snapshots just now."""
 
     def __init__(self, root: Path) -> None:
-        self.folder = root / _FOLDER
+        self.folder = root / _STAGING_FOLDER
 
     @contextmanager
-    def receive(self, room: int) -> Iterator["Arrival"]:
+    def receive(self, room: int) -> Iterator["IncomingSnapshot"]:
         """A new one; all of them together may have `room`.
 
         Who takes it in gives its folder another name. What has none in the end goes.
         """
         self.clean_up()
         home = self.folder / f"{secrets.token_hex(8)}{_PART}"
-        with refusals_told(self.folder):
+        with translate_os_errors(self.folder):
             self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             with self._lock_staging():
-                mine = _locked(home.with_suffix(_LOCK), "xb")
+                mine = _open_locked(home.with_suffix(_LOCK), "xb")
             home.mkdir(mode=0o700)
-            arrival = Arrival(home / _NAME, room)
+            arrival = IncomingSnapshot(home / _NAME, room)
         try:
             with closing(arrival):
                 yield arrival
@@ -72,15 +72,15 @@ class Arriving:
             return
         with self._lock_staging():
             for lock in self.folder.glob(f"*{_LOCK}"):
-                with suppress(OSError), _locked(lock, "r+b", fcntl.LOCK_NB):
+                with suppress(OSError), _open_locked(lock, "r+b", fcntl.LOCK_NB):
                     _remove(lock.with_suffix(_PART))
 
     def _lock_staging(self) -> BinaryIO:
         """Meanwhile no other process makes a lock, or takes one for left."""
-        return _locked(self.folder / "alone", "ab")
+        return _open_locked(self.folder / "alone", "ab")
 
 
-def _locked(path: Path, mode: str, how: int = 0) -> BinaryIO:
+def _open_locked(path: Path, mode: str, how: int = 0) -> BinaryIO:
     """A file that is locked until it is closed."""
     file = cast(BinaryIO, path.open(mode))
     try:
@@ -96,7 +96,7 @@ def _remove(home: Path) -> None:
     home.with_suffix(_LOCK).unlink(missing_ok=True)
 
 
-class Arrival:
+class IncomingSnapshot:
     """One file while it comes. SpecError when it is no snapshot, or has no room."""
 
     def __init__(self, path: Path, room: int) -> None:
@@ -119,22 +119,22 @@ class Arrival:
     def expect(self, size: int) -> None:
         """Refuse what is known to be too large before any of it has come."""
         if size > self._max_bytes:
-            raise _too_large(self._max_bytes)
-        with refusals_told(self.path.parent):
+            raise _too_large_error(self._max_bytes)
+        with translate_os_errors(self.path.parent):
             free = shutil.disk_usage(self.path.parent).free
         if size + DISK_NEEDED > free:
-            raise _disk_full(free)
+            raise _disk_full_error(free)
 
     def write(self, piece: bytes) -> None:
-        if len(self._head) < BEGINNING:
-            self._head += piece[:BEGINNING]
-            if len(self._head) >= BEGINNING:
+        if len(self._head) < SNIFF_BYTES:
+            self._head += piece[:SNIFF_BYTES]
+            if len(self._head) >= SNIFF_BYTES:
                 self._validate_header()
-        with refusals_told(self.path):
+        with translate_os_errors(self.path):
             self._file.write(piece)
         self._checksum.update(piece)
         self.size += len(piece)
-        if self.size - self._checked_size >= _LOOK_BYTES:
+        if self.size - self._checked_size >= _SPACE_CHECK_BYTES:
             self._checked_size = self.size
             self._check_space()
 
@@ -143,15 +143,15 @@ class Arrival:
 
         After the warning `member_database`, call it again with that code in `accept`.
         """
-        if len(self._head) < BEGINNING:
+        if len(self._head) < SNIFF_BYTES:
             self._validate_header()
-        with refusals_told(self.path):
-            if packing_of(self._head):
+        with translate_os_errors(self.path):
+            if detect_archive_format(self._head):
                 self._unpack()
             self._file.flush()
             self.sha256 = self._checksum.file_sha256
             if not self._checksum.is_valid:
-                wrong = wrong_end(self.path)
+                wrong = diagnose_bad_checksum(self.path)
                 if wrong.code != MEMBER_DATABASE or MEMBER_DATABASE not in accept:
                     raise wrong
                 self._convert_member_database()
@@ -170,7 +170,7 @@ class Arrival:
 
     def _convert_member_database(self) -> None:
         """Make it a snapshot: drop the preallocated space, and append the checksum."""
-        with mapped(self._file) as data:
+        with map_file(self._file) as data:
             meta = newest_meta(data)
         self._file.truncate(meta.size if meta else self.size)
         self._file.seek(0)
@@ -183,7 +183,7 @@ class Arrival:
         self.is_member_database = True
 
     def _validate_header(self) -> None:
-        if wrong := wrong_beginning(self._head):
+        if wrong := diagnose_header(self._head):
             raise wrong
 
     def _check_space(self) -> None:
@@ -193,26 +193,26 @@ class Arrival:
             with suppress(FileNotFoundError):
                 there += path.stat().st_size
         if there > self._max_bytes:
-            raise _too_large(self._max_bytes)
+            raise _too_large_error(self._max_bytes)
         self.expect(0)
 
 
-def _too_large(room: int) -> SpecError:
+def _too_large_error(room: int) -> SpecError:
     room = max(room, 0)
     text = say(
         "Retained snapshots leave only {room} {unit}, and this file needs more. Delete "
         "snapshots, or raise ETCDPANEL_SNAPSHOTS_GB.",
-        room=in_unit(room, room),
-        unit=unit(room),
+        room=format_in_unit(room, room),
+        unit=get_unit_name(room),
     )
-    return refuse("snapshots_full", text)
+    return upload_error("snapshots_full", text)
 
 
-def _disk_full(free: int) -> SpecError:
+def _disk_full_error(free: int) -> SpecError:
     text = say(
         "The panel's disk has {free} {unit} left, which is not enough for this file. "
         "Free up space there.",
-        free=in_unit(free, free),
-        unit=unit(free),
+        free=format_in_unit(free, free),
+        unit=get_unit_name(free),
     )
-    return refuse("disk_full", text)
+    return upload_error("disk_full", text)

@@ -16,14 +16,14 @@ from typing import Any
 from clusters.core.errors import Unavailable
 from clusters.core.snapshots import KEY, Manifest
 from clusters.core.text import say
-from clusters.disk import read_json, refusals_told, sync_folder, write_back
-from clusters.snapshots.arriving import Arriving
+from clusters.disk import read_json, start_writeback, sync_folder, translate_os_errors
+from clusters.snapshots.arriving import UploadStaging
 from clusters.snapshots.checksum import Checksum
 
-PART = ".part"
-_DATA, _CARD = ".db", ".json"
+PART_SUFFIX = ".part"
+_DATA_SUFFIX, _MANIFEST_SUFFIX = ".db", ".json"
 # The disk works on so much while the next piece comes.
-_AT_ONCE = 8 * 1024**2
+_WRITEBACK_BYTES = 8 * 1024**2
 
 
 class SnapshotFolder:
@@ -31,7 +31,7 @@ class SnapshotFolder:
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        self.uploads = Arriving(root)
+        self.uploads = UploadStaging(root)
 
     @property
     def root(self) -> Path:
@@ -39,12 +39,14 @@ class SnapshotFolder:
 
     def keys(self) -> frozenset[str]:
         """FOLDER/NAME of each that is whole, whoever has put it there."""
-        return frozenset(key for folder in self._folders() for key in _whole(folder))
+        return frozenset(
+            key for folder in self._folders() for key in _iter_complete_keys(folder)
+        )
 
     def manifest(self, key: str) -> Manifest | None:
         """What is known of one; None when that is not readable, or not of its file."""
         try:
-            found = Manifest.from_json(read_json(self._path(key, _CARD)))
+            found = Manifest.from_json(read_json(self._path(key, _MANIFEST_SUFFIX)))
             size = self.data(key).stat().st_size
         except (OSError, ValueError):
             return None
@@ -52,7 +54,7 @@ class SnapshotFolder:
 
     def data(self, key: str) -> Path:
         """The file that etcdutl restores."""
-        return self._path(key, _DATA)
+        return self._path(key, _DATA_SUFFIX)
 
     def free(self) -> int:
         """How many bytes are left on its disk."""
@@ -71,14 +73,14 @@ class SnapshotFolder:
         `guard` raises when somebody else has taken over meanwhile. `complete` adds to
         the manifest what was not known before the copy; it raises if that is missing.
         """
-        data, card = self.data(taken.key), self._path(taken.key, _CARD)
-        data_part, card_part = _part(data), _part(card)
-        with refusals_told(data.parent):
+        data, card = self.data(taken.key), self._path(taken.key, _MANIFEST_SUFFIX)
+        data_part, card_part = _part_path(data), _part_path(card)
+        with translate_os_errors(data.parent):
             data.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             try:
-                size, digest = _write(data_part, pieces)
+                size, digest = _write_data(data_part, pieces)
                 taken = complete(replace(taken, size=size, sha256=digest))
-                _write_card(card_part, taken)
+                _write_manifest(card_part, taken)
                 guard()
                 data_part.rename(data)
                 card_part.rename(card)
@@ -92,16 +94,16 @@ class SnapshotFolder:
         """Keep the only snapshot of a new cluster: a file that was checked, alone in a
         folder on the same disk, which gets its name once all is in it."""
         home, folder = checked.parent, self.data(taken.key).parent
-        with refusals_told(folder):
+        with translate_os_errors(folder):
             checked.rename(home / self.data(taken.key).name)
-            _write_card(home / self._path(taken.key, _CARD).name, taken)
+            _write_manifest(home / self._path(taken.key, _MANIFEST_SUFFIX).name, taken)
             sync_folder(home)
             home.rename(folder)
             sync_folder(self._root)
 
     def protections(self, key: str) -> set[str]:
         """The manifest fields that are set and protect a snapshot from retention."""
-        stored = read_json(self._path(key, _CARD))
+        stored = read_json(self._path(key, _MANIFEST_SUFFIX))
         return {name for name in ("pinned", "keys_dropped_at") if stored.get(name)}
 
     def change(self, key: str, **changes: Any) -> None:
@@ -109,44 +111,46 @@ class SnapshotFolder:
         found = self.manifest(key)
         if found is None or replace(found, **changes) == found:
             return
-        card = self._path(key, _CARD)
+        card = self._path(key, _MANIFEST_SUFFIX)
         # Not a `.part`: cleanup would rename that while it is half written.
         part = card.with_name(f".{card.name}.new")
-        with refusals_told(self._root):
-            _write_card(part, replace(found, **changes))
+        with translate_os_errors(self._root):
+            _write_manifest(part, replace(found, **changes))
             part.rename(card)
 
     def remove(self, key: str) -> None:
         """Done already is done. Without its manifest it counts no more."""
-        with refusals_told(self._root):
-            self._path(key, _CARD).unlink(missing_ok=True)
+        with translate_os_errors(self._root):
+            self._path(key, _MANIFEST_SUFFIX).unlink(missing_ok=True)
             self.data(key).unlink(missing_ok=True)
             with suppress(OSError):  # others are in it
                 self.data(key).parent.rmdir()
 
     def discard_partial(self, key: str) -> None:
         """Drop what a killed worker has begun of one."""
-        for whole in (self.data(key), self._path(key, _CARD)):
-            _part(whole).unlink(missing_ok=True)
+        for whole in (self.data(key), self._path(key, _MANIFEST_SUFFIX)):
+            _part_path(whole).unlink(missing_ok=True)
 
     def clean_up(self, key: str) -> None:
         """Finish or drop what a killed worker left of a snapshot that nobody writes.
 
         The data file is renamed only after the manifest is complete.
         """
-        data, card = (self._root / f"{key}{ending}" for ending in (_DATA, _CARD))
-        with refusals_told(self._root), suppress(FileNotFoundError):
-            _part(data).unlink(missing_ok=True)
+        data, card = (
+            self._root / f"{key}{ending}" for ending in (_DATA_SUFFIX, _MANIFEST_SUFFIX)
+        )
+        with translate_os_errors(self._root), suppress(FileNotFoundError):
+            _part_path(data).unlink(missing_ok=True)
             if data.exists() and not card.exists():
-                _part(card).rename(card)
-            _part(card).unlink()
+                _part_path(card).rename(card)
+            _part_path(card).unlink()
 
     def unfinished(self) -> frozenset[str]:
         """The keys of snapshots that have a partial file."""
         return frozenset(
             f"{folder.name}/{Path(part.stem).stem}"
             for folder in self._folders()
-            for part in folder.glob(f"*{PART}")
+            for part in folder.glob(f"*{PART_SUFFIX}")
         )
 
     def _folders(self) -> Iterator[Path]:
@@ -165,23 +169,23 @@ class SnapshotFolder:
         return self._root / f"{key}{ending}"
 
 
-def _part(path: Path) -> Path:
-    return path.with_name(path.name + PART)
+def _part_path(path: Path) -> Path:
+    return path.with_name(path.name + PART_SUFFIX)
 
 
-def _whole(folder: Path) -> Iterator[str]:
+def _iter_complete_keys(folder: Path) -> Iterator[str]:
     try:
         names = set(os.listdir(folder))  # noqa: PTH208 (names are all it takes)
     except FileNotFoundError:  # its last snapshot was just deleted
         return
     for name in names:
-        stem = name.removesuffix(_DATA)
+        stem = name.removesuffix(_DATA_SUFFIX)
         key = f"{folder.name}/{stem}"
-        if stem != name and f"{stem}{_CARD}" in names and KEY.fullmatch(key):
+        if stem != name and f"{stem}{_MANIFEST_SUFFIX}" in names and KEY.fullmatch(key):
             yield key
 
 
-def _write(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
+def _write_data(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
     """The size and the SHA-256 of the whole file; Unavailable when it is not whole."""
     checksum, size, begun = Checksum(), 0, 0
     with path.open("xb") as file:
@@ -189,8 +193,8 @@ def _write(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
             file.write(piece)
             size += len(piece)
             checksum.update(piece)
-            if size - begun >= _AT_ONCE:
-                write_back(file.fileno(), begun, size)
+            if size - begun >= _WRITEBACK_BYTES:
+                start_writeback(file.fileno(), begun, size)
                 begun = size
         file.flush()
         os.fsync(file.fileno())
@@ -200,7 +204,7 @@ def _write(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
     return size, checksum.file_sha256
 
 
-def _write_card(path: Path, manifest: Manifest) -> None:
+def _write_manifest(path: Path, manifest: Manifest) -> None:
     with path.open("w") as file:
         json.dump(manifest.as_json(), file, indent=2)
         file.flush()

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import BinaryIO
 
 _MAGIC, _VERSION = 0xED0CDAED, 2
-_HEAD = struct.Struct("<QHHI")  # number, kind, count, pages that follow
+_PAGE_HEADER = struct.Struct("<QHHI")  # number, kind, count, pages that follow
 _META = struct.Struct("<IIIIQQQQQQ")
 _BRANCH_ENTRY = struct.Struct("<IIQ")  # where the key is, its size, page
 _LEAF_ENTRY = struct.Struct("<IIII")  # kind, where the key is, its size, the value's
@@ -24,22 +24,22 @@ _BUCKET = struct.Struct("<QQ")  # page, sequence
 _IS_BRANCH, _IS_LEAF = 0x01, 0x02
 _PAGE_SIZES = tuple(1 << power for power in range(10, 17))
 # A tree of 4 levels has more than any etcd can hold.
-_DEEPEST = 16
-_LONGEST_KEY = 32768
-_MOST_HELD = 8 << 20
+_MAX_DEPTH = 16
+_MAX_KEY_BYTES = 32768
+_MAX_RESIDENT_BYTES = 8 << 20
 # Of what is read at once: such as the members, each with its addresses.
-MOST_SMALL = 100
-_LONGEST_SMALL = 1 << 14
+MAX_SMALL_ENTRIES = 100
+_MAX_SMALL_VALUE_BYTES = 1 << 14
 # What ends with the first piece of a file: a page's head, and what `_META` says.
-HEAD_BYTES = _HEAD.size + _META.size
+HEAD_BYTES = _PAGE_HEADER.size + _META.size
 
 
-def mapped(file: BinaryIO) -> AbstractContextManager[mmap.mmap]:
+def map_file(file: BinaryIO) -> AbstractContextManager[mmap.mmap]:
     """A file that is not empty, as if it were in memory."""
     return closing(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
 
 
-class DamagedError(Exception):
+class DamagedDatabaseError(Exception):
     """What is written there can not be what bbolt has written."""
 
 
@@ -62,7 +62,7 @@ def read_meta(data: bytes | mmap.mmap, start: int = 0) -> Meta | None:
     """What stands on one of the first two pages; None when it is not sound."""
     if len(data) < start + HEAD_BYTES:
         return None
-    at = start + _HEAD.size
+    at = start + _PAGE_HEADER.size
     magic, version, size, _, root, _, _, pages, transaction, checksum = (
         _META.unpack_from(data, at)
     )
@@ -109,8 +109,8 @@ class Database:
         """Where the head of each bucket is, by its name."""
         found: dict[bytes, int] = {}
         for leaf in self._leaves(self._page(self._meta.root)):
-            if len(found) + leaf.count > MOST_SMALL:
-                raise DamagedError
+            if len(found) + leaf.count > MAX_SMALL_ENTRIES:
+                raise DamagedDatabaseError
             entries = self._entries(leaf)
             found |= {key: value for kind, key, value, _ in entries if kind}
         return found
@@ -119,16 +119,16 @@ class Database:
         """All of a bucket that has but a few short entries."""
         found: dict[bytes, bytes] = {}
         for leaf in self.leaves(bucket):
-            if len(found) + leaf.count > MOST_SMALL:
-                raise DamagedError
+            if len(found) + leaf.count > MAX_SMALL_ENTRIES:
+                raise DamagedDatabaseError
             for key, value, end in self.entries(leaf):
-                found[key] = self.data[value : min(end, value + _LONGEST_SMALL)]
+                found[key] = self.data[value : min(end, value + _MAX_SMALL_VALUE_BYTES)]
         return found
 
     def leaves(self, bucket: int) -> Iterator[Leaf]:
         """The pages of a bucket in the order of its keys."""
         if bucket + _BUCKET.size > self._end:
-            raise DamagedError
+            raise DamagedDatabaseError
         page, _ = _BUCKET.unpack_from(self.data, bucket)
         # A small one has no page of its own, and stands right there.
         yield from self._leaves(self._page(page) if page else bucket + _BUCKET.size)
@@ -140,7 +140,7 @@ class Database:
 
     def _leaves(self, root: int) -> Iterator[Leaf]:
         left = self._meta.size
-        held = left - _MOST_HELD
+        held = left - _MAX_RESIDENT_BYTES
         levels = [iter((root,))]
         while levels:
             start = next(levels[-1], None)
@@ -149,48 +149,48 @@ class Database:
                 continue
             kind, count, end = self._read_header(start)
             left -= end - start
-            if left < 0 or len(levels) > _DEEPEST:
-                raise DamagedError
+            if left < 0 or len(levels) > _MAX_DEPTH:
+                raise DamagedDatabaseError
             if left < held:  # what was read counts as memory of this process
-                held = left - _MOST_HELD
+                held = left - _MAX_RESIDENT_BYTES
                 self.data.madvise(mmap.MADV_DONTNEED)
             if kind == _IS_LEAF:
                 yield Leaf(start, end, count)
             elif kind == _IS_BRANCH:
                 levels.append(self._children(start, end, count))
             else:
-                raise DamagedError
+                raise DamagedDatabaseError
 
     def _read_header(self, start: int) -> tuple[int, int, int]:
         """The kind of a page, how many entries it has, and where it ends."""
-        if start + _HEAD.size > self._end:
-            raise DamagedError
-        _, kind, count, more = _HEAD.unpack_from(self.data, start)
+        if start + _PAGE_HEADER.size > self._end:
+            raise DamagedDatabaseError
+        _, kind, count, more = _PAGE_HEADER.unpack_from(self.data, start)
         end = start + self._meta.page_size * (more + 1)
         return kind, count, min(end, self._end)
 
     def _children(self, start: int, end: int, count: int) -> Iterator[int]:
-        first = start + _HEAD.size
+        first = start + _PAGE_HEADER.size
         if first + count * _BRANCH_ENTRY.size > end:
-            raise DamagedError
+            raise DamagedDatabaseError
         for at in range(first, first + count * _BRANCH_ENTRY.size, _BRANCH_ENTRY.size):
             yield self._page(_BRANCH_ENTRY.unpack_from(self.data, at)[2])
 
     def _entries(self, leaf: Leaf) -> Iterator[tuple[int, bytes, int, int]]:
         data, last = self.data, leaf.end
-        at = leaf.start + _HEAD.size
+        at = leaf.start + _PAGE_HEADER.size
         table = data[at : at + leaf.count * _LEAF_ENTRY.size]
         if len(table) != leaf.count * _LEAF_ENTRY.size:
-            raise DamagedError
+            raise DamagedDatabaseError
         for kind, key_at, key_size, value_size in _LEAF_ENTRY.iter_unpack(table):
             key = at + key_at
             value = key + key_size
-            if value + value_size > last or key_size > _LONGEST_KEY:
-                raise DamagedError
+            if value + value_size > last or key_size > _MAX_KEY_BYTES:
+                raise DamagedDatabaseError
             yield kind, data[key:value], value, value + value_size
             at += _LEAF_ENTRY.size
 
     def _page(self, number: int) -> int:
         if not 1 < number < self._meta.pages:
-            raise DamagedError
+            raise DamagedDatabaseError
         return number * self._meta.page_size

@@ -13,8 +13,8 @@ UNSUPPORTED = "place_unsupported"
 _STATUS = re.compile(r"status code: (\d{3})")
 # An S3 server says more than its status: <Code>SignatureDoesNotMatch</Code>.
 _CODE = re.compile(r"<Code>([A-Za-z]{1,60})</Code>")
-_FORBIDDEN, _GONE, _FULL = ("401", "403"), "404", "507"
-_OWN_LINES = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
+_FORBIDDEN, _NOT_FOUND, _FULL = ("401", "403"), "404", "507"
+_DEBUG_SUFFIX = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
 # The client tells its layers first, and the cause only in the innermost one.
 _CERTIFICATE = re.compile(r"InvalidCertificate\(\s*(\w{1,60})")
 _INNERMOST = re.compile(r'(?:message|error): "([^"]{1,200})"')
@@ -31,7 +31,7 @@ _UNKNOWN_HEADER = re.compile(
 
 
 @contextmanager
-def refusal() -> Iterator[None]:
+def translate_store_errors() -> Iterator[None]:
     """Turn the errors of the client into BackendError or Unavailable.
 
     Where "not found" is an answer, the caller catches it inside of this block.
@@ -39,10 +39,12 @@ def refusal() -> Iterator[None]:
     try:
         yield
     except (refusals.BaseError, OSError, ValueError) as error:
-        raise _misaddressed(str(error)) or _told(str(error)) from error
+        raise _match_address_error(str(error)) or _translate_message(
+            str(error)
+        ) from error
 
 
-def _misaddressed(words: str) -> BackendError | None:
+def _match_address_error(words: str) -> BackendError | None:
     if _WRONG_REGION.search(words):
         return BackendError(
             say("The bucket is in another region."),
@@ -58,13 +60,13 @@ def _misaddressed(words: str) -> BackendError | None:
     return None
 
 
-def _told(words: str) -> BackendError:
+def _translate_message(words: str) -> BackendError:
     status = _STATUS.search(words)
     code = _CODE.search(words)
     number = status[1] if status else ""
     if number in _FORBIDDEN or "Permission denied" in words:
-        return _refused(code[1] if code else number)
-    if number == _GONE and "NoSuchUpload" not in words:
+        return _access_denied_error(code[1] if code else number)
+    if number == _NOT_FOUND and "NoSuchUpload" not in words:
         return BackendError(
             say("There is no such bucket."),
             code="bucket_missing",
@@ -78,11 +80,13 @@ def _told(words: str) -> BackendError:
         text = say("The server answered with an error: {what}.", what=what)
         lacks = number == "501" or (number == "400" and _UNKNOWN_HEADER.search(words))
         return Unavailable(text, code=UNSUPPORTED if lacks else "place_failed")
-    text = say("The server does not answer: {why}", why=quote(_cause(words), 200))
+    text = say(
+        "The server does not answer: {why}", why=quote(_extract_cause(words), 200)
+    )
     return Unavailable(text, code="place_silent")
 
 
-def _refused(what: str) -> BackendError:
+def _access_denied_error(what: str) -> BackendError:
     of_bucket = say("Check the key and its permissions.")
     of_folder = say("Give the panel's user write permission for this folder.")
     why: Text | str = quote(what, 60) if what else ""
@@ -93,9 +97,9 @@ def _refused(what: str) -> BackendError:
     )
 
 
-def _cause(words: str) -> str:
+def _extract_cause(words: str) -> str:
     if found := _CERTIFICATE.search(words):
         return f"invalid certificate ({found[1]})"
     if inner := _INNERMOST.findall(words):
         return str(inner[-1])
-    return _OWN_LINES.sub("", words).rpartition(" - ")[2].strip()
+    return _DEBUG_SUFFIX.sub("", words).rpartition(" - ")[2].strip()

@@ -12,10 +12,10 @@ from typing import Any
 from obstore.store import LocalStore, S3Store
 
 from clusters.core.errors import BackendError
-from clusters.core.places import PlaceAddress, Secrets
+from clusters.core.places import DestinationAddress, DestinationSecrets
 from clusters.core.text import say
-from clusters.disk import refusals_told
-from clusters.snapshots.place_refusals import refusal
+from clusters.disk import translate_os_errors
+from clusters.snapshots.place_refusals import translate_store_errors
 
 # The client's read timeout runs from the start of a request to the head of the
 # response, and then between chunks. Sending does not reset it, so for an upload it
@@ -27,8 +27,12 @@ UPLOAD_RETRIES = 10
 _RETRIES = 2
 
 
-def bucket_store(
-    where: PlaceAddress, secrets: Secrets, *, checksums: bool, for_uploads: bool
+def open_bucket_store(
+    where: DestinationAddress,
+    secrets: DestinationSecrets,
+    *,
+    checksums: bool,
+    for_uploads: bool,
 ) -> S3Store:
     """A client that uses this key and never asks an instance metadata service."""
     key: Any = {
@@ -60,7 +64,7 @@ def bucket_store(
             "retry_timeout": timedelta(minutes=5),  # a retry reuses the signature
             "backoff": {"init_backoff": timedelta(seconds=1)},
         }
-    with refusal(), _without_aws_variables():
+    with translate_store_errors(), _without_aws_variables():
         return S3Store(
             where.bucket,
             prefix=where.prefix or None,
@@ -81,31 +85,31 @@ def _without_aws_variables() -> Iterator[None]:
         os.environ.update(hidden)
 
 
-def folder_store(where: PlaceAddress) -> LocalStore:
+def open_folder_store(where: DestinationAddress) -> LocalStore:
     if not Path(where.address).is_dir():
         raise BackendError(
             say("{path} is not a folder on the panel's machine.", path=where.address),
             code="folder_missing",
             advice=say("Create it, or mount its disk."),
         )
-    with refusals_told(Path(where.address)), TemporaryFile(dir=where.address):
+    with translate_os_errors(Path(where.address)), TemporaryFile(dir=where.address):
         pass  # the client retries forever where no file can be created
-    with refusal():
+    with translate_store_errors():
         return LocalStore(where.address)
 
 
-def folder_files(root: Path) -> dict[str, datetime]:
+def list_folder_files(root: Path) -> dict[str, datetime]:
     """FOLDER/NAME and modification time of the files one level below `root`.
 
     The client's own listing walks the whole disk, stops at lost+found, and hides
     unfinished files.
     """
     found: dict[str, datetime] = {}
-    with refusals_told(root):
+    with translate_os_errors(root):
         folders = list(root.iterdir())
     for folder in folders:
         try:
-            with refusals_told(folder):
+            with translate_os_errors(folder):
                 found.update(_files_in(folder))
         except BackendError:
             if _is_uuid(folder.name):  # a cluster's copies must not count as gone

@@ -21,27 +21,31 @@ from obstore import exceptions as refusals
 from obstore.store import LocalStore, S3Store
 
 from clusters.core.errors import BackendError
-from clusters.core.places import PlaceAddress, Secrets
+from clusters.core.places import DestinationAddress, DestinationSecrets
 from clusters.core.snapshots import KEY, Manifest
 from clusters.core.text import say
-from clusters.disk import refusals_told, sync_folder
-from clusters.snapshots.place_refusals import UNSUPPORTED, refusal
-from clusters.snapshots.place_stores import bucket_store, folder_files, folder_store
+from clusters.disk import sync_folder, translate_os_errors
+from clusters.snapshots.place_refusals import UNSUPPORTED, translate_store_errors
+from clusters.snapshots.place_stores import (
+    list_folder_files,
+    open_bucket_store,
+    open_folder_store,
+)
 from clusters.snapshots.sealing import (
+    decrypt_stream,
+    encrypt_stream,
     lock_identity,
     new_identity,
-    opened,
-    sealed,
     unlock_identity,
 )
 
-_MARK, _KEY = "etcdpanel.json", "etcdpanel-key.age"
-_DATA, _CARD, _SEALED = ".db", ".json", ".age"
+_MARKER_FILE, _KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
+_DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
 # S3's limits for the parts of an upload; 10,000 less a margin for encryption.
-_LEAST_PART_BYTES, _MOST_PARTS = 5 << 20, 9_900
+_MIN_PART_BYTES, _MAX_PARTS = 5 << 20, 9_900
 _READ_BYTES = 1 << 20
-_MOST_CARD_BYTES = 1 << 20
-_ABANDONED = timedelta(days=1)
+_MAX_MANIFEST_BYTES = 1 << 20
+_ABANDONED_AFTER = timedelta(days=1)
 # Only names that the panel gives: the rest of a disk or bucket is somebody else's.
 # In a folder, the client writes to NAME#1 and then renames the file.
 _OWN_FILE = re.compile(
@@ -58,22 +62,26 @@ class StoredManifest:
     panel: str
 
 
-class SnapshotPlace:
+class SnapshotDestination:
     """One place. BackendError says why it refuses, Unavailable that it is silent."""
 
     def __init__(
-        self, where: PlaceAddress, secrets: Secrets, *, checksums: bool = True
+        self,
+        where: DestinationAddress,
+        secrets: DestinationSecrets,
+        *,
+        checksums: bool = True,
     ) -> None:
         self._location = where
         self._identity = secrets.identity
         self._store: S3Store | LocalStore
         self._uploads: S3Store | LocalStore
         if where.is_bucket:
-            client = partial(bucket_store, where, secrets, checksums=checksums)
+            client = partial(open_bucket_store, where, secrets, checksums=checksums)
             self._store = client(for_uploads=False)
             self._uploads = client(for_uploads=True)
         else:
-            self._store = self._uploads = folder_store(where)
+            self._store = self._uploads = open_folder_store(where)
 
     def shares_disk_with(self, path: Path) -> bool:
         """Whether it is a folder on the file system that has, or will have, `path`."""
@@ -88,7 +96,7 @@ class SnapshotPlace:
         One that `is_known` must be there already: an empty folder may be one whose disk
         is not mounted. One that was encrypted never goes on unencrypted.
         """
-        mark = self._read_small(_MARK)
+        mark = self._read_small(_MARKER_FILE)
         if mark is None and (is_known or self._identity):
             raise BackendError(
                 say(
@@ -103,11 +111,13 @@ class SnapshotPlace:
         if mark is None:
             self._list_files()  # a wrong address fails here, before anything is written
             if passphrase:
-                self._create(_KEY, lock_identity(new_identity(), passphrase))
+                self._create(_KEY_FILE, lock_identity(new_identity(), passphrase))
             mark = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
-            self._create(_MARK, mark)
-            mark = self._read_small(_MARK) or mark  # somebody else may have been first
-        is_sealed = _is_sealed(mark)
+            self._create(_MARKER_FILE, mark)
+            mark = (
+                self._read_small(_MARKER_FILE) or mark
+            )  # somebody else may have been first
+        is_sealed = _is_encrypted(mark)
         if is_sealed and not self._identity:
             self._identity = self._unlock_identity(passphrase)
         if (passphrase or self._identity) and not is_sealed:
@@ -128,7 +138,7 @@ class SnapshotPlace:
     def manifest_times(self) -> dict[str, datetime]:
         """The same, each with the time when its manifest was last written."""
         names = self._list_files()
-        data, card = self._suffix(_DATA), self._suffix(_CARD)
+        data, card = self._suffix(_DATA_SUFFIX), self._suffix(_MANIFEST_SUFFIX)
         keys = (name.removesuffix(card) for name in names if name.endswith(card))
         return {
             k: names[f"{k}{card}"]
@@ -138,16 +148,16 @@ class SnapshotPlace:
 
     def clean_up(self) -> None:
         """Remove what a killed panel has left without a manifest a day ago."""
-        old = datetime.now(UTC) - _ABANDONED
+        old = datetime.now(UTC) - _ABANDONED_AFTER
         found = self._list_files()
-        data, card = self._suffix(_DATA), self._suffix(_CARD)
+        data, card = self._suffix(_DATA_SUFFIX), self._suffix(_MANIFEST_SUFFIX)
         for name, modified in found.items():
             file = _OWN_FILE.fullmatch(name)
             if file is None or modified >= old:
                 continue
             if file["unfinished"] and not self._location.is_bucket:
                 path = Path(self._location.address, name)
-                with refusals_told(path):
+                with translate_os_errors(path):
                     path.unlink(missing_ok=True)
             elif file["ending"] == data and f"{file['key']}{card}" not in found:
                 self.remove(file["key"])
@@ -168,14 +178,14 @@ class SnapshotPlace:
 
     def save(self, taken: Manifest, pieces: Iterable[bytes], panel: str = "") -> None:
         """Copy one there. If `pieces` fails, nothing of it is left."""
-        name = f"{taken.key}{self._suffix(_DATA)}"
-        with refusal():
+        name = f"{taken.key}{self._suffix(_DATA_SUFFIX)}"
+        with translate_store_errors():
             obstore.put(
                 self._uploads,
                 name,
                 iter(self._encrypt_if_enabled(pieces)),
                 use_multipart=True,
-                chunk_size=max(_LEAST_PART_BYTES, taken.size // _MOST_PARTS),
+                chunk_size=max(_MIN_PART_BYTES, taken.size // _MAX_PARTS),
                 max_concurrency=2,
             )
         self._sync(name)
@@ -188,37 +198,44 @@ class SnapshotPlace:
 
     def read_chunks(self, key: str) -> Generator[bytes]:
         """The data of one, as it was before it was copied."""
-        with refusal():
+        with translate_store_errors():
             try:
-                found = obstore.get(self._store, f"{key}{self._suffix(_DATA)}")
+                found = obstore.get(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
             except (refusals.NotFoundError, FileNotFoundError) as error:
                 text = say("The copy {name} no longer exists.", name=key)
                 raise BackendError(text, code="copy_missing") from error
-        stream = _told(map(bytes, found.stream(min_chunk_size=_READ_BYTES)))
-        return opened(stream, self._identity) if self._identity else stream
+        stream = _with_translated_errors(
+            map(bytes, found.stream(min_chunk_size=_READ_BYTES))
+        )
+        return decrypt_stream(stream, self._identity) if self._identity else stream
 
     def remove(self, key: str) -> None:
         """Done already is done. Without its manifest it counts no more."""
-        for ending in (_CARD, _DATA):
-            with refusal(), suppress(refusals.NotFoundError, FileNotFoundError):
+        for ending in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
+            with (
+                translate_store_errors(),
+                suppress(refusals.NotFoundError, FileNotFoundError),
+            ):
                 obstore.delete(self._store, f"{key}{self._suffix(ending)}")
 
     def _list_files(self) -> dict[str, datetime]:
         """File names with their modification times."""
         if not self._location.is_bucket:
-            return folder_files(Path(self._location.address))
-        with refusal():
+            return list_folder_files(Path(self._location.address))
+        with translate_store_errors():
             pages = obstore.list(self._store)
             return {one["path"]: one["last_modified"] for page in pages for one in page}
 
     def _read_manifest(self, key: str) -> dict[str, Any]:
         """The JSON of a manifest; empty if it is missing or damaged."""
-        found = self._read_small(f"{key}{self._suffix(_CARD)}")
+        found = self._read_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}")
         if found is None:
             return {}
         with suppress(ValueError, BackendError):
             clear = (
-                b"".join(opened([found], self._identity)) if self._identity else found
+                b"".join(decrypt_stream([found], self._identity))
+                if self._identity
+                else found
             )
             content = json.loads(clear)
             return content if isinstance(content, dict) else {}
@@ -226,13 +243,13 @@ class SnapshotPlace:
 
     def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
         card = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
-        self._write_small(f"{key}{self._suffix(_CARD)}", b"".join(card))
+        self._write_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", b"".join(card))
 
     def _encrypt_if_enabled(self, pieces: Iterable[bytes]) -> Iterable[bytes]:
-        return sealed(pieces, self._identity) if self._identity else pieces
+        return encrypt_stream(pieces, self._identity) if self._identity else pieces
 
     def _suffix(self, ending: str) -> str:
-        return f"{ending}{_SEALED}" if self._identity else ending
+        return f"{ending}{_ENCRYPTED_SUFFIX}" if self._identity else ending
 
     def _unlock_identity(self, passphrase: str) -> str:
         if not passphrase:
@@ -243,22 +260,22 @@ class SnapshotPlace:
                     "Remove this destination and add it again with its passphrase."
                 ),
             )
-        locked = self._read_small(_KEY)
+        locked = self._read_small(_KEY_FILE)
         if locked is None:
             text = say(
                 "The encryption key file ({file}) is missing from the destination.",
-                file=_KEY,
+                file=_KEY_FILE,
             )
             raise BackendError(text, code="place_key_missing")
         return unlock_identity(locked, passphrase)
 
     def _read_small(self, name: str) -> bytes | None:
-        with refusal():
+        with translate_store_errors():
             try:
                 found = obstore.get(self._store, name)
             except (refusals.NotFoundError, FileNotFoundError):
                 return None
-            if found.meta["size"] > _MOST_CARD_BYTES:
+            if found.meta["size"] > _MAX_MANIFEST_BYTES:
                 return None
             return bytes(found.bytes())
 
@@ -271,7 +288,7 @@ class SnapshotPlace:
         if self._read_small(name) is not None:
             return
         try:
-            with refusal(), suppress(refusals.AlreadyExistsError):
+            with translate_store_errors(), suppress(refusals.AlreadyExistsError):
                 obstore.put(self._store, name, content, mode="create")
         except BackendError as error:
             if self._location.is_bucket and error.code != UNSUPPORTED:
@@ -281,7 +298,7 @@ class SnapshotPlace:
         self._sync(name)
 
     def _write_small(self, name: str, content: bytes) -> None:
-        with refusal():
+        with translate_store_errors():
             obstore.put(self._store, name, content)
         self._sync(name)
 
@@ -290,12 +307,12 @@ class SnapshotPlace:
         if self._location.is_bucket:
             return
         path = Path(self._location.address, name)
-        with refusals_told(path), path.open("rb") as file:
+        with translate_os_errors(path), path.open("rb") as file:
             os.fsync(file.fileno())
             sync_folder(path.parent)
 
 
-def _is_sealed(mark: bytes) -> bool:
+def _is_encrypted(mark: bytes) -> bool:
     try:
         said = json.loads(mark)
         if said["format"] == 1:
@@ -308,6 +325,6 @@ def _is_sealed(mark: bytes) -> bool:
     raise BackendError(text, code="place_unknown")
 
 
-def _told(pieces: Iterable[bytes]) -> Generator[bytes]:
-    with refusal():
+def _with_translated_errors(pieces: Iterable[bytes]) -> Generator[bytes]:
+    with translate_store_errors():
         yield from pieces

@@ -11,25 +11,30 @@ from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
-from clusters.snapshots.live_keys import LiveKeys, parts_for
-from clusters.snapshots.pages import DamagedError, Database, mapped, newest_meta
+from clusters.snapshots.live_keys import LiveKeyCounter, count_passes
+from clusters.snapshots.pages import (
+    DamagedDatabaseError,
+    Database,
+    map_file,
+    newest_meta,
+)
 
 # A key of `key`: eight bytes, `_`, eight bytes, and `t` where something was deleted.
-_REVISION, _DELETED = 17, 18
+_REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
 # More than a member could ever load; each has a leaf entry and a revision at least.
-_MOST_REVISIONS = 50_000_000
-_LEAST_BYTES = 16 + _REVISION
-_SEVEN = 0x7F
+_MAX_REVISIONS = 50_000_000
+_MIN_ENTRY_BYTES = 16 + _REVISION_BYTES
+_LOW_SEVEN_BITS = 0x7F
 # The protobuf tag with which every KeyValue begins.
 _KEY_FIELD = 0x0A
-_LONGEST_NAME = 100
+_MAX_NAME_LENGTH = 100
 _RELEASE = re.compile(r"\d{1,3}\.\d{1,3}\.\d{1,4}", re.ASCII)
 
 _Entries = dict[bytes, bytes]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Contents:
+class SnapshotContents:
     """A snapshot in numbers. `version` is the release of its cluster, such as 3.5.0,
     and empty where none is written; `members` are their names."""
 
@@ -42,102 +47,109 @@ class Contents:
     raft_term: int
 
 
-def read_contents(path: Path) -> Contents:
+def read_contents(path: Path) -> SnapshotContents:
     """DamagedError when it is not what etcd writes."""
     # Only what is looked at comes into memory, and most of a file are values.
-    with path.open("rb") as file, mapped(file) as data:
+    with path.open("rb") as file, map_file(file) as data:
         meta = newest_meta(data)
         if meta is None or len(data) < meta.size:
-            raise DamagedError
+            raise DamagedDatabaseError
         return _contents(Database(data, meta))
 
 
-def _contents(database: Database) -> Contents:
+def _contents(database: Database) -> SnapshotContents:
     buckets = database.buckets()
     if b"key" not in buckets:
-        raise DamagedError
-    meta = _small(database, buckets, b"meta")
-    cluster = _small(database, buckets, b"cluster")
-    members = _small(database, buckets, b"members")
-    login = _small(database, buckets, b"auth")
-    compacted = _number(meta, b"finishedCompactRev")
-    last, keys = _history(database, buckets[b"key"])
-    return Contents(
+        raise DamagedDatabaseError
+    meta = _read_bucket(database, buckets, b"meta")
+    cluster = _read_bucket(database, buckets, b"cluster")
+    members = _read_bucket(database, buckets, b"members")
+    login = _read_bucket(database, buckets, b"auth")
+    compacted = _read_int(meta, b"finishedCompactRev")
+    last, keys = _scan_history(database, buckets[b"key"])
+    return SnapshotContents(
         # After a compaction, the last one may be of a deletion that is gone.
-        revision=max(1, last, compacted, _number(meta, b"scheduledCompactRev")),
+        revision=max(1, last, compacted, _read_int(meta, b"scheduledCompactRev")),
         compact_revision=compacted,
         keys=keys,
-        version=_release(cluster.get(b"clusterVersion"), meta.get(b"storageVersion")),
-        members=tuple(filter(None, map(_name, members.values()))),
+        version=_first_version(
+            cluster.get(b"clusterVersion"), meta.get(b"storageVersion")
+        ),
+        members=tuple(filter(None, map(_member_name, members.values()))),
         authentication=login.get(b"authEnabled") == b"\x01",
-        raft_term=_number(meta, b"term"),
+        raft_term=_read_int(meta, b"term"),
     )
 
 
-def _small(database: Database, buckets: dict[bytes, int], name: bytes) -> _Entries:
+def _read_bucket(
+    database: Database, buckets: dict[bytes, int], name: bytes
+) -> _Entries:
     return database.read_small_bucket(buckets[name]) if name in buckets else {}
 
 
-def _number(entries: _Entries, name: bytes) -> int:
+def _read_int(entries: _Entries, name: bytes) -> int:
     return int.from_bytes(entries.get(name, b"")[:8])
 
 
-def _release(*written: bytes | None) -> str:
+def _first_version(*written: bytes | None) -> str:
     """The first that is one."""
     texts = (text.decode("ascii", "replace") for text in written if text)
     return next((text for text in texts if _RELEASE.fullmatch(text)), "")
 
 
-def _name(member: bytes) -> str:
+def _member_name(member: bytes) -> str:
     """Empty for a member that was added and has not started."""
     try:
         name = json.loads(member).get("name", "")
     except (ValueError, AttributeError, RecursionError) as error:
-        raise DamagedError from error
-    return str(name)[:_LONGEST_NAME]
+        raise DamagedDatabaseError from error
+    return str(name)[:_MAX_NAME_LENGTH]
 
 
-def _history(database: Database, bucket: int) -> tuple[int, int]:
+def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
     """The last revision of all, and how many keys there are at it."""
     most = 0
     for leaf in database.leaves(bucket):
         most += leaf.count
-        if leaf.count * _LEAST_BYTES > leaf.end - leaf.start:
-            raise DamagedError
-    if most > _MOST_REVISIONS:
-        raise DamagedError
-    last, count, parts = 0, 0, parts_for(most)
+        if leaf.count * _MIN_ENTRY_BYTES > leaf.end - leaf.start:
+            raise DamagedDatabaseError
+    if most > _MAX_REVISIONS:
+        raise DamagedDatabaseError
+    last, count, parts = 0, 0, count_passes(most)
     for part in range(parts):
-        with closing(LiveKeys(most, part, parts)) as live:
-            last = _note_all(database, bucket, live)
+        with closing(LiveKeyCounter(most, part, parts)) as live:
+            last = _record_revisions(database, bucket, live)
             count += live.count
     return last, count
 
 
-def _note_all(database: Database, bucket: int, live: LiveKeys) -> int:
+def _record_revisions(database: Database, bucket: int, live: LiveKeyCounter) -> int:
     """The last revision. They must rise: no page leads back to where one was."""
     data, before = database.data, b""
     for leaf in database.leaves(bucket):
         for revision, value, end in database.entries(leaf):
-            is_known = len(revision) in {_REVISION, _DELETED} and revision > before
+            is_known = (
+                len(revision) in {_REVISION_BYTES, _TOMBSTONE_BYTES}
+                and revision > before
+            )
             if not is_known:
-                raise DamagedError
+                raise DamagedDatabaseError
             before = revision
             if value == end:  # written by --bump-revision: a revision without a key
                 continue
-            key, key_end = _after_size(data, value + 1)
+            key, key_end = _read_length_prefixed(data, value + 1)
             if data[value] != _KEY_FIELD or key_end > end:
-                raise DamagedError
-            live.record(data[key:key_end], lives=len(revision) == _REVISION)
+                raise DamagedDatabaseError
+            live.record(data[key:key_end], lives=len(revision) == _REVISION_BYTES)
     return int.from_bytes(before[:8])
 
 
-def _after_size(data: mmap.mmap, at: int) -> tuple[int, int]:
+def _read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:
     """Where a text begins and ends whose size stands before it, in sevens of bits."""
     size = 0
     for place, byte in enumerate(data[at : at + 5]):
-        size |= (byte & _SEVEN) << 7 * place
-        if byte <= _SEVEN:
+        size |= (byte & _LOW_SEVEN_BITS) << 7 * place
+        if byte <= _LOW_SEVEN_BITS:
             begins = at + place + 1
             return begins, begins + size
-    raise DamagedError
+    raise DamagedDatabaseError

@@ -19,7 +19,7 @@ from pyrage import x25519
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
-_PIECE_BYTES = 1 << 20
+_CHUNK_SIZE = 1 << 20
 
 
 def new_identity() -> str:
@@ -54,19 +54,19 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
         ) from error
 
 
-def sealed(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
+def encrypt_stream(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
     """The same for whoever has the identity; it keeps no more than a piece."""
     recipient = x25519.Identity.from_str(identity).to_public()
-    return _through(
+    return _pipe_through(
         pieces, lambda source, sink: pyrage.encrypt_io(source, sink, [recipient])
     )
 
 
-def opened(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
+def decrypt_stream(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
     """What was sealed; BackendError when it is not whole."""
     key = x25519.Identity.from_str(identity)
     try:
-        yield from _through(
+        yield from _pipe_through(
             pieces, lambda source, sink: pyrage.decrypt_io(source, sink, [key])
         )
     except (pyrage.DecryptError, OSError) as error:
@@ -79,25 +79,25 @@ def opened(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
         ) from error
 
 
-def _through(
+def _pipe_through(
     pieces: Iterable[bytes], change: Callable[[BinaryIO, BinaryIO], None]
 ) -> Generator[bytes]:
     """`change` reads and writes files, so it works beside who takes what comes out."""
     failed: list[Exception] = []
-    source = _Pieces(pieces)
+    source = _ChunkReader(pieces)
     out, into = os.pipe()
 
     def run() -> None:
         try:
             with os.fdopen(into, "wb") as sink:
-                change(BufferedReader(source, _PIECE_BYTES), sink)
+                change(BufferedReader(source, _CHUNK_SIZE), sink)
         except Exception as error:  # noqa: BLE001 (raised by who takes)
             failed.append(source.error or error)
 
     worker = threading.Thread(target=run, name="seal", daemon=True)
     worker.start()
     try:
-        while piece := os.read(out, _PIECE_BYTES):
+        while piece := os.read(out, _CHUNK_SIZE):
             yield piece
         worker.join()
         if failed:  # what came so far is not the whole
@@ -107,7 +107,7 @@ def _through(
         worker.join()
 
 
-class _Pieces(RawIOBase):
+class _ChunkReader(RawIOBase):
     """Pieces as a file that is read."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:

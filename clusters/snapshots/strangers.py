@@ -5,15 +5,19 @@ from pathlib import Path
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.snapshots.checksum import TRAILER_BYTES
-from clusters.snapshots.pages import HEAD_BYTES, mapped, newest_meta, read_meta
+from clusters.snapshots.pages import HEAD_BYTES, map_file, newest_meta, read_meta
 
 FIELD = "file"
 # So many bytes tell what it is.
-BEGINNING = 512
+SNIFF_BYTES = 512
 MEMBER_DATABASE = "member_database"
-_UNSUPPORTED = {b"7z\xbc\xaf": "7z", b"Rar!": "rar", b"\x04\x22\x4d\x18": "lz4"}
+_UNSUPPORTED_SIGNATURES = {
+    b"7z\xbc\xaf": "7z",
+    b"Rar!": "rar",
+    b"\x04\x22\x4d\x18": "lz4",
+}
 # static/clusters/js/upload.js has the same signatures.
-_PACKED = {
+_SUPPORTED_SIGNATURES = {
     b"\x1f\x8b": "gzip",
     b"PK\x03\x04": "zip",
     b"\x28\xb5\x2f\xfd": "zstd",
@@ -21,52 +25,56 @@ _PACKED = {
     b"\xfd7zXZ\x00": "xz",
     b"BZh": "bzip2",
 }
-_TAR_AT, _TAR = 257, b"ustar"
+_TAR_MAGIC_OFFSET, _TAR_MAGIC = 257, b"ustar"
 
 
-def refuse(code: str, text: Text) -> SpecError:
+def upload_error(code: str, text: Text) -> SpecError:
     return SpecError([Problem(field=FIELD, code=code, text=text)])
 
 
-def packing_of(first: bytes) -> str:
+def detect_archive_format(first: bytes) -> str:
     """The compression or archive format of a file that begins so; empty for none."""
-    if first.startswith(_TAR, _TAR_AT):
+    if first.startswith(_TAR_MAGIC, _TAR_MAGIC_OFFSET):
         return "tar"
-    signs = (_PACKED | _UNSUPPORTED).items()
+    signs = (_SUPPORTED_SIGNATURES | _UNSUPPORTED_SIGNATURES).items()
     return next((name for sign, name in signs if first.startswith(sign)), "")
 
 
-def unsupported(packing: str | Text) -> SpecError:
+def unsupported_format_error(packing: str | Text) -> SpecError:
     text = say(
         "The file is packed ({how}). Unpack it, and upload the snapshot in it.",
         how=packing,
     )
-    return refuse("file_packed", text)
+    return upload_error("file_packed", text)
 
 
-def wrong_beginning(first: bytes) -> SpecError | None:
+def diagnose_header(first: bytes) -> SpecError | None:
     """Why nothing that begins like this is a snapshot; None when it may be one."""
     if not first:
-        return refuse("file_empty", say("The file is empty."))
-    if packing := packing_of(first):
-        return unsupported(packing) if packing in _UNSUPPORTED.values() else None
+        return upload_error("file_empty", say("The file is empty."))
+    if packing := detect_archive_format(first):
+        return (
+            unsupported_format_error(packing)
+            if packing in _UNSUPPORTED_SIGNATURES.values()
+            else None
+        )
     if first.lstrip()[:1] == b"{":
         text = say(
             "This file is a snapshot manifest and contains no data. Upload the .db "
             "file next to it."
         )
-        return refuse("file_describes", text)
+        return upload_error("file_describes", text)
     if len(first) >= HEAD_BYTES and read_meta(first):
         return None
     text = say(
         "This is not an etcd snapshot. Create one with: etcdctl snapshot save FILE"
     )
-    return refuse("no_snapshot", text)
+    return upload_error("no_snapshot", text)
 
 
-def wrong_end(path: Path) -> SpecError:
+def diagnose_bad_checksum(path: Path) -> SpecError:
     """Why the checksum at the end of a file is not that of what is before it."""
-    with path.open("rb") as file, mapped(file) as data:
+    with path.open("rb") as file, map_file(file) as data:
         meta, size = newest_meta(data), len(data)
     whole = meta.size + TRAILER_BYTES if meta else 0
     if meta is None or size < meta.size or meta.size < size < whole:
@@ -75,7 +83,7 @@ def wrong_end(path: Path) -> SpecError:
             there=f"{size:,}",
             whole=f"{whole:,}",
         )
-        return refuse("snapshot_cut", text)
+        return upload_error("snapshot_cut", text)
     if size % meta.page_size == 0:
         text = say(
             "This is a member's database (member/snap/db), not a snapshot. It has no "
@@ -88,4 +96,4 @@ def wrong_end(path: Path) -> SpecError:
         "The checksum of the file is wrong: it was changed after etcd had written it. "
         "Copy it again, or take another one."
     )
-    return refuse("snapshot_altered", text)
+    return upload_error("snapshot_altered", text)

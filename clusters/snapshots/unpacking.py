@@ -21,9 +21,14 @@ from typing import IO, Any
 
 from clusters.core.errors import SpecError
 from clusters.core.text import quote, say
-from clusters.disk import refusals_told
+from clusters.disk import translate_os_errors
 from clusters.snapshots.pages import read_meta
-from clusters.snapshots.strangers import BEGINNING, packing_of, refuse, unsupported
+from clusters.snapshots.strangers import (
+    SNIFF_BYTES,
+    detect_archive_format,
+    unsupported_format_error,
+    upload_error,
+)
 from clusters.snapshots.xz import open_xz
 
 if sys.version_info >= (3, 14):
@@ -34,7 +39,7 @@ else:
 MAX_UNPACKED_BYTES = 32 * 1024**3
 MAX_ENTRIES = 10_000
 MAX_LAYERS = 4
-_PIECE_BYTES = 1 << 18
+_CHUNK_SIZE = 1 << 18
 # tarfile reads an extended header into memory, whatever size it declares.
 _MAX_HEADER_BYTES = 1 << 20
 # zipfile does the same with the central directory, in one read.
@@ -72,12 +77,12 @@ class _Stream(io.RawIOBase):
 
     def __init__(self, source: IO[bytes], count: Callable[[int], None]) -> None:
         self._source = source
-        self.head = self._unread = source.read(BEGINNING)
+        self.head = self._unread = source.read(SNIFF_BYTES)
         self.header_budget: int | None = None
         self._count = count
 
     def read(self, size: int = -1) -> bytes:
-        size = _PIECE_BYTES if size < 0 else size
+        size = _CHUNK_SIZE if size < 0 else size
         piece, self._unread = self._unread[:size], self._unread[size:]
         piece += self._source.read(size - len(piece))
         self._count(len(piece))
@@ -109,7 +114,7 @@ class _ZipSource(io.RawIOBase):
 
     def read(self, size: int = -1) -> bytes:
         if size > _MAX_ZIP_READ_BYTES:
-            raise _over_limit()
+            raise _over_limit_error()
         return self._file.read(size)
 
 
@@ -136,21 +141,23 @@ class Unpacker:
             yield from self._search(file, "", 0)
         except _READ_ERRORS as error:
             if _MEMORY_LIMIT.search(str(error)):
-                raise unsupported(say("with a dictionary over 128 MB")) from error
+                raise unsupported_format_error(
+                    say("with a dictionary over 128 MB")
+                ) from error
             text = say(
                 "The archive is damaged or incomplete ({why}). Copy it again.",
                 why=quote(str(error), 120),
             )
-            raise refuse("archive_damaged", text) from error
+            raise upload_error("archive_damaged", text) from error
         if self._found is None:
             text = say("The archive contains no etcd snapshot and no member/snap/db.")
-            raise refuse("no_snapshot", text)
+            raise upload_error("no_snapshot", text)
 
     def _search(self, source: IO[bytes], name: str, layer: int) -> Iterator[bytes]:
         if layer > MAX_LAYERS:
-            raise _over_limit()
+            raise _over_limit_error()
         stream = _Stream(source, partial(self._count_bytes, layer))
-        packing = packing_of(stream.head)
+        packing = detect_archive_format(stream.head)
         if packing == "tar":
             yield from self._tar(stream, layer + 1)
         elif packing == "zip" and layer == 0:
@@ -185,7 +192,7 @@ class Unpacker:
         with tempfile.TemporaryFile(dir=self._scratch) as copy:
             for piece in stream.chunks():
                 self._check_disk()
-                with refusals_told(self._scratch):
+                with translate_os_errors(self._scratch):
                     copy.write(piece)
             yield from self._zip(copy, layer)
 
@@ -205,32 +212,32 @@ class Unpacker:
                 first=_printable(self._found),
                 second=_printable(name),
             )
-            raise refuse("archive_ambiguous", text)
+            raise upload_error("archive_ambiguous", text)
         self._found = name
 
     def _count_bytes(self, layer: int, count: int) -> None:
         self._bytes_by_layer[layer] += count
         if self._bytes_by_layer[layer] > MAX_UNPACKED_BYTES:
-            raise _over_limit()
+            raise _over_limit_error()
 
     def _count_entry(self) -> None:
         self._entries += 1
         if self._entries > MAX_ENTRIES:
-            raise _over_limit()
+            raise _over_limit_error()
 
 
 def _check_readable(entry: zipfile.ZipInfo) -> None:
     if entry.flag_bits & _ZIP_ENCRYPTED:
-        raise unsupported(say("zip with a password"))
+        raise unsupported_format_error(say("zip with a password"))
     if entry.compress_type not in _ZIP_METHODS:
-        raise unsupported(say("zip with a method other than Deflate"))
+        raise unsupported_format_error(say("zip with a method other than Deflate"))
 
 
 def _printable(name: str) -> str:
     return "".join(c if c.isprintable() else "?" for c in name[-120:])
 
 
-def _over_limit() -> SpecError:
+def _over_limit_error() -> SpecError:
     text = say(
         "The archive exceeds a limit: {size} GB unpacked, {entries} entries or "
         "{layers} nested formats. Unpack it, and upload the snapshot alone.",
@@ -238,4 +245,4 @@ def _over_limit() -> SpecError:
         entries=MAX_ENTRIES,
         layers=MAX_LAYERS,
     )
-    return refuse("archive_too_large", text)
+    return upload_error("archive_too_large", text)

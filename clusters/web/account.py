@@ -15,41 +15,43 @@ from clusters.core.errors import SpecError
 from clusters.models.roles import role_of
 from clusters.queries.people import ROLES, api_token, api_tokens
 from clusters.web.account_forms import TokenForm
-from clusters.web.answers import INVALID, asker, page
+from clusters.web.answers import INVALID, get_actor, handle_panel_errors
 
 
 @require_safe
-@page
+@handle_panel_errors
 def account(request: HttpRequest) -> HttpResponse:
     """Everything one can set for oneself."""
-    return _shown(request, TokenForm())
+    return _render_account(request, TokenForm())
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def new_token(request: HttpRequest) -> HttpResponse:
     """Create an API token. No redirect: the token is in this answer alone."""
     if request.method != "POST":
         return redirect("account")
     form = TokenForm(request.POST)
     if not form.is_valid():
-        return _shown(request, form, status=INVALID)
+        return _render_account(request, form, status=INVALID)
     answers = form.cleaned_data
     try:
         plain = actions.new_api_token(
-            asker(request), answers["name"], days=answers["days"]
+            get_actor(request), answers["name"], days=answers["days"]
         )
     except SpecError as error:
         form.add_spec_error(error)
-        return _shown(request, form, status=INVALID)
-    return _shown(request, TokenForm(), fresh={"name": answers["name"], "token": plain})
+        return _render_account(request, form, status=INVALID)
+    return _render_account(
+        request, TokenForm(), fresh={"name": answers["name"], "token": plain}
+    )
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
     """Say what stops working, then revoke the token."""
-    by = asker(request)
+    by = get_actor(request)
     if request.method != "POST":
         return render(
             request, "account/revoke.html", {"token": api_token(by.user, key)}
@@ -70,7 +72,7 @@ class SetPassword(SuccessMessageMixin, PasswordResetConfirmView):
     success_message = gettext_lazy("The password is set. Log in with it.")
 
 
-def _shown(
+def _render_account(
     request: HttpRequest,
     form: TokenForm,
     *,

@@ -18,7 +18,7 @@ _PERIODS = [
 ]
 
 
-class AskingForm(forms.Form):
+class ActionForm(forms.Form):
     """A form whose answers the desk judges."""
 
     def add_spec_error(self, error: SpecError) -> None:
@@ -28,7 +28,7 @@ class AskingForm(forms.Form):
             self.add_error(field, translate(problem.text))
 
 
-class TokenForm(AskingForm):
+class TokenForm(ActionForm):
     """What a token is for, and when it ends."""
 
     name = forms.CharField(
@@ -41,7 +41,7 @@ class TokenForm(AskingForm):
     )
 
 
-class UserForm(AskingForm):
+class UserForm(ActionForm):
     """A user, by the same name as in the desk's problems."""
 
     name = forms.CharField(
@@ -65,7 +65,7 @@ class UserForm(AskingForm):
         ]
 
 
-class ConfirmForm(AskingForm):
+class ConfirmForm(ActionForm):
     """The name, typed once more."""
 
     confirm = forms.CharField(required=False, max_length=150)

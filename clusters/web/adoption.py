@@ -7,16 +7,16 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_POST
 
 from clusters import actions
-from clusters.web.answers import asker, page
-from clusters.web.parameters import words
+from clusters.web.answers import get_actor, handle_panel_errors
+from clusters.web.parameters import text_param
 
 
 @require_POST
-@page
+@handle_panel_errors
 def adopt_members(request: HttpRequest, name: str) -> HttpResponse:
     """Update the definition by the differences that the page showed."""
-    shown = words(request.POST, "fingerprint")
-    actions.adopt_members(asker(request), name, fingerprint=shown)
+    shown = text_param(request.POST, "fingerprint")
+    actions.adopt_members(get_actor(request), name, fingerprint=shown)
     messages.success(
         request, _("The configuration of %s now matches its members.") % name
     )

@@ -9,7 +9,7 @@ from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.errors import (
     ConflictError,
     IdempotencyError,
@@ -20,8 +20,8 @@ from clusters.core.errors import (
 from clusters.models.operation import Via
 from clusters.queries.texts import translate
 
-Given = ParamSpec("Given")
-View = Callable[Concatenate[HttpRequest, Given], HttpResponse]
+Params = ParamSpec("Params")
+View = Callable[Concatenate[HttpRequest, Params], HttpResponse]
 
 INVALID = 422
 _STATUS: tuple[tuple[type[PanelError], int], ...] = (
@@ -33,30 +33,32 @@ _STATUS: tuple[tuple[type[PanelError], int], ...] = (
 _FORBIDDEN = 403
 
 
-def page(view: View[Given]) -> View[Given]:
+def handle_panel_errors(view: View[Params]) -> View[Params]:
     """Answer a PanelError with a page that says what, why and what to do."""
 
     @wraps(view)
     def answering(
-        request: HttpRequest, /, *given: Given.args, **named: Given.kwargs
+        request: HttpRequest, /, *given: Params.args, **named: Params.kwargs
     ) -> HttpResponse:
         try:
             return view(request, *given, **named)
         except PanelError as error:
-            return refused(request, error)
+            return render_error(request, error)
 
     return answering
 
 
-def refused(request: HttpRequest, error: PanelError) -> HttpResponse:
-    return render(request, "error.html", told(error), status=status_of(error))
+def render_error(request: HttpRequest, error: PanelError) -> HttpResponse:
+    return render(
+        request, "error.html", error_context(error), status=error_status(error)
+    )
 
 
-def told(error: PanelError) -> dict[str, object]:
+def error_context(error: PanelError) -> dict[str, object]:
     """An error as templates show it."""
     extra = error.extra if isinstance(error, ConflictError) else {}
     return {
-        "status": status_of(error),
+        "status": error_status(error),
         "what": translate(error.text),
         "do": translate(error.advice),
         "operation": extra.get("operation", ""),
@@ -64,16 +66,16 @@ def told(error: PanelError) -> dict[str, object]:
     }
 
 
-def status_of(error: PanelError) -> int:
+def error_status(error: PanelError) -> int:
     return next((s for kind, s in _STATUS if isinstance(error, kind)), _FORBIDDEN)
 
 
-def asker(request: HttpRequest, key: str = "") -> Asker:
+def get_actor(request: HttpRequest, key: str = "") -> Actor:
     if not isinstance(request.user, User):  # a stranger must not pass for the panel
         raise PermissionDenied
-    return Asker(user=request.user, via=Via.FORM, key=key)
+    return Actor(user=request.user, via=Via.FORM, key=key)
 
 
-def is_part(request: HttpRequest) -> bool:
+def is_partial_request(request: HttpRequest) -> bool:
     """Whether a page that is already open asks for what changes on it."""
     return request.GET.get("part") == "live"

@@ -20,12 +20,19 @@ from clusters.core.plan import StepKind
 from clusters.core.request_fields import FieldKind
 from clusters.core.text import Text
 from clusters.core.topology import SIZES
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.queries import MemberChange
 from clusters.queries.texts import translate
-from clusters.web.answers import INVALID, asker, is_part, page, status_of, told
+from clusters.web.answers import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+)
 from clusters.web.option_form import OptionsForm
-from clusters.web.parameters import clean, whole_number, words
+from clusters.web.parameters import clean_text, parse_number, text_param
 
 _MAX_CODES = 9
 # Above every valid value, so that a long one is refused and not cut to a valid one.
@@ -57,7 +64,7 @@ def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def action_page(
     request: HttpRequest, name: str, action: ClusterAction, member: str = ""
 ) -> HttpResponse:
@@ -70,7 +77,7 @@ def action_page(
     call = ActionCall(action=action, cluster=name, member=member, values=values)
     is_preview = request.method != "POST" or sent.get("intent") == "plan"
     if not is_preview:
-        call.authorize(asker(request))
+        call.authorize(get_actor(request))
     options = None
     if action.edits_settings:
         current = queries.cluster_options(name), queries.container_settings(name)
@@ -79,7 +86,7 @@ def action_page(
             call, options=options.changes, container=options.container_changes
         )
     if is_preview:
-        return _show(request, call, options)
+        return _render_change(request, call, options)
     return _submit(request, call, options)
 
 
@@ -89,37 +96,41 @@ def _value(sent: QueryDict, argument: Argument) -> Any:
         case FieldKind.FLAG:
             return (sent.get(argument.dest) == "on") != argument.is_negated
         case FieldKind.NUMBER:
-            return whole_number(sent.get(argument.dest, "")) or argument.default
+            return parse_number(sent.get(argument.dest, "")) or argument.default
         case FieldKind.TEXTS:
-            texts = (clean(each, _MAX_INPUT) for each in sent.getlist(argument.dest))
+            texts = (
+                clean_text(each, _MAX_INPUT) for each in sent.getlist(argument.dest)
+            )
             return tuple(filter(None, texts))
         case _:
-            return words(sent, argument.dest, _MAX_INPUT) or argument.default
+            return text_param(sent, argument.dest, _MAX_INPUT) or argument.default
 
 
 def _submit(
     request: HttpRequest, call: ActionCall, options: OptionsForm | None
 ) -> HttpResponse:
-    show = partial(_show, request, call, options)
+    show = partial(_render_change, request, call, options)
     if options and not options.is_valid():
         return show(status=INVALID)
     try:
         operation = call.submit(
-            asker(request, key=words(request.POST, "key")),
+            get_actor(request, key=text_param(request.POST, "key")),
             accept=request.POST.getlist("accept")[:_MAX_CODES],
             # On the page of a removal, pressing the button confirms the member.
-            confirm=words(request.POST, "confirm") or call.member,
-            generation=whole_number(request.POST.get("generation", "")) or None,
-            previewed=words(request.POST, "previewed"),
+            confirm=text_param(request.POST, "confirm") or call.member,
+            generation=parse_number(request.POST.get("generation", "")) or None,
+            previewed=text_param(request.POST, "previewed"),
         )
     except SpecError:
         return show(status=INVALID)
     except (ConflictError, IdempotencyError) as error:
-        return show(conflict=told(error), status=status_of(error))
+        return show(conflict=error_context(error), status=error_status(error))
     return redirect("operation", operation_id=operation.pk)
 
 
-def _without_field(found: ActionPlan, options: OptionsForm) -> tuple[Problem, ...]:
+def _unattached_problems(
+    found: ActionPlan, options: OptionsForm
+) -> tuple[Problem, ...]:
     """Attach errors to their option fields, and return the warnings and the rest.
 
     A form that was not submitted yet has no problems.
@@ -152,7 +163,7 @@ def _takes_snapshot(plan: ActionPlan) -> bool:
     return any(step.kind == StepKind.COPY_FIRST for step in plan.steps)
 
 
-def _filled(text: Text, plan: ActionPlan) -> str:
+def _fill_placeholders(text: Text, plan: ActionPlan) -> str:
     return translate(text).format(
         name=plan.member or plan.cluster,
         size=plan.ledger.after.voters,
@@ -160,7 +171,7 @@ def _filled(text: Text, plan: ActionPlan) -> str:
     )
 
 
-def _show(
+def _render_change(
     request: HttpRequest,
     call: ActionCall,
     options: OptionsForm | None,
@@ -171,28 +182,28 @@ def _show(
     action, plan = call.action, call.preview()
     variants = (text for flag, text in action.page_if.items() if call.values[flag])
     text = next(variants, action.page)
-    problems = _without_field(plan, options) if options else plan.problems
+    problems = _unattached_problems(plan, options) if options else plan.problems
     fields = [_field(call, argument, plan) for argument in action.arguments]
     context = {
         "change": plan,
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
         "kind": action.kind,
-        "title": _filled(text.title, plan),
+        "title": _fill_placeholders(text.title, plan),
         "does": translate(text.description),
-        "button": _filled(text.button, plan),
+        "button": _fill_placeholders(text.button, plan),
         "icon_of_button": text.icon,
         "foot": translate(text.footnote),
         "inputs": [field for field in fields if not field.is_flag],
         "flags": [field for field in fields if field.is_flag],
         "refusals": [translate(p.text) for p in problems if not p.can_accept],
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
-        "is_dangerous": action.kind == Kind.REMOVE
+        "is_dangerous": action.kind == OperationKind.REMOVE
         or any(problem.code == BREAKS_QUORUM for problem in problems),
         "options": options,
         "can_run": bool(plan.steps)
         and all(problem.can_accept for problem in plan.problems)
         and not (options and options.errors),
-        "typed": words(request.POST, "confirm"),
+        "typed": text_param(request.POST, "confirm"),
         "needs_image": any(problem.field == "image" for problem in problems),
         "is_refused": status == INVALID,
         "accepted": request.POST.getlist("accept"),
@@ -202,6 +213,8 @@ def _show(
         "sizes": SIZES,
     }
     template = (
-        "clusters/_change_preview.html" if is_part(request) else "clusters/change.html"
+        "clusters/_change_preview.html"
+        if is_partial_request(request)
+        else "clusters/change.html"
     )
     return render(request, template, context, status=status)

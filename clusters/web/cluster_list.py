@@ -12,12 +12,12 @@ from django.views.decorators.http import require_safe
 
 from clusters import queries
 from clusters.queries.overviews import SORTS, STATES
-from clusters.web.answers import is_part, page
-from clusters.web.parameters import one_of, whole_number, words
-from clusters.web.words import Words
+from clusters.web.answers import handle_panel_errors, is_partial_request
+from clusters.web.parameters import choice_param, parse_number, text_param
+from clusters.web.words import LazyText
 
 # The keys of the columns, their titles, and whether a first click begins at the top.
-_COLUMNS: tuple[tuple[str, Words, bool], ...] = (
+_COLUMNS: tuple[tuple[str, LazyText, bool], ...] = (
     ("name", gettext_lazy("Name"), False),
     ("state", gettext_lazy("State"), False),
     ("", gettext_lazy("Cause and next step"), False),
@@ -34,23 +34,23 @@ _COLUMNS: tuple[tuple[str, Words, bool], ...] = (
 class Column:
     """A head: `sort` is what a click asks for, `order` how it is sorted now."""
 
-    title: Words
+    title: LazyText
     sort: str
     order: str
 
 
 @require_safe
-@page
+@handle_panel_errors
 def cluster_list(request: HttpRequest) -> HttpResponse:
     """All clusters with cause and next step, counted by state."""
-    search = words(request.GET, "q")
-    state = one_of(request.GET, "state", STATES)
-    sort = one_of(request.GET, "sort", [*SORTS, *(f"-{key}" for key in SORTS)])
+    search = text_param(request.GET, "q")
+    state = choice_param(request.GET, "state", STATES)
+    sort = choice_param(request.GET, "sort", [*SORTS, *(f"-{key}" for key in SORTS)])
     found = queries.overview(
         search=search,
         state=state,
         sort=sort or SORTS[0],
-        page=whole_number(request.GET.get("page", "")),
+        page=parse_number(request.GET.get("page", "")),
     )
     context: dict[str, Any] = {
         "found": found,
@@ -61,7 +61,9 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
         "failures": None if search else queries.open_failures(),
         "tab": f"({found.ill}) {_('Clusters')}" if found.ill else _("Clusters"),
     }
-    template = "clusters/_list.html" if is_part(request) else "clusters/list.html"
+    template = (
+        "clusters/_list.html" if is_partial_request(request) else "clusters/list.html"
+    )
     return render(request, template, context)
 
 

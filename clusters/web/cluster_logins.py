@@ -10,58 +10,58 @@ from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import SpecError
 from clusters.queries.texts import translate
-from clusters.web.answers import asker, page, status_of
+from clusters.web.answers import error_status, get_actor, handle_panel_errors
 
-_USER = "root"
+_DEFAULT_USER = "root"
 
 
 @sensitive_post_parameters("password")
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
-def login(request: HttpRequest, name: str) -> HttpResponse:
+@handle_panel_errors
+def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
     """The form; what is wrong stands beside its field, and the password is not shown
     again."""
-    authorise(asker(request))
+    authorize(get_actor(request))
     if request.method != "POST":
-        return _form(request, name)
+        return _render_form(request, name)
     user, accept = request.POST.get("user", "").strip(), request.POST.getlist("accept")
     password = request.POST.get("password", "")
     try:
         actions.set_login(
-            asker(request), name, user=user, password=password, accept=accept
+            get_actor(request), name, user=user, password=password, accept=accept
         )
     except SpecError as error:
-        return _form(request, name, error)
+        return _render_form(request, name, error)
     said = _("The panel now connects to {name} as {user}.")
     messages.success(request, said.replace("{name}", name).replace("{user}", user))
     return redirect("cluster_security", name=name)
 
 
 @require_POST
-@page
-def forget(request: HttpRequest, name: str) -> HttpResponse:
-    actions.forget_login(asker(request), name)
+@handle_panel_errors
+def remove_credentials(request: HttpRequest, name: str) -> HttpResponse:
+    actions.forget_login(get_actor(request), name)
     said = _("The etcd credentials for {name} were removed.")
     messages.success(request, said.replace("{name}", name))
     return redirect("cluster_security", name=name)
 
 
-def _form(
+def _render_form(
     request: HttpRequest, name: str, error: SpecError | None = None
 ) -> HttpResponse:
-    known = queries.cluster_login(name)
+    known = queries.cluster_credentials(name)
     problems = error.problems if error else ()
     context: dict[str, Any] = {
         "name": name,
         "login": known,
         # Not `user`: that is who reads the page.
-        "etcd_user": request.POST.get("user") or known.user or _USER,
+        "etcd_user": request.POST.get("user") or known.user or _DEFAULT_USER,
         "accepted": request.POST.getlist("accept"),
         "notes": {p.field: translate(p.text) for p in problems if not p.can_accept},
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
     }
-    status = status_of(error) if error else 200
+    status = error_status(error) if error else 200
     return render(request, "clusters/credentials.html", context, status=status)

@@ -12,15 +12,15 @@ from django.utils.translation import gettext_lazy as _
 from django.views.decorators.http import require_safe
 
 from clusters import queries
-from clusters.core.act import Offer
+from clusters.core.act import ActionKind
 from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.client_commands import client_commands
 from clusters.queries.exports import FORMATS
 from clusters.web import snapshots
-from clusters.web.answers import is_part, page
-from clusters.web.parameters import operation_before
-from clusters.web.space_charts import bar, charts
+from clusters.web.answers import handle_panel_errors, is_partial_request
+from clusters.web.parameters import operation_cursor
+from clusters.web.space_charts import build_charts, build_usage_bar
 
 Context = dict[str, Any]
 
@@ -54,7 +54,7 @@ class Tab:
 
 
 @require_safe
-@page
+@handle_panel_errors
 def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
     """Render one tab. A live update renders all of it, so that no part goes stale."""
     cluster = queries.cluster_page(name)
@@ -63,18 +63,20 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "tab": tab,
         "tabs": TABS,
         "active_operation": _active_operation(cluster),
-        "undo": queries.earlier_data(name),
+        "undo": queries.pre_restore_view(name),
         "commands": client_commands(cluster),
         **tab.context(request, cluster),
     }
-    template = "clusters/_live.html" if is_part(request) else "clusters/detail.html"
+    template = (
+        "clusters/_live.html" if is_partial_request(request) else "clusters/detail.html"
+    )
     return render(request, template, context)
 
 
 def _active_operation(cluster: ClusterPage) -> OperationProgress | None:
     """Return the operation for the banner; a running snapshot gets no banner."""
     step = cluster.next_act
-    if step is None or step.offer != Offer.WATCH:
+    if step is None or step.offer != ActionKind.WATCH:
         return None
     return queries.operation_progress(UUID(step.operation))
 
@@ -83,9 +85,9 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
     space = queries.database_space(cluster.name)
     return {
         "space": space,
-        "bar": bar(space),
+        "bar": build_usage_bar(space),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
-        **snapshots.card(cluster.name, limit=1),
+        **snapshots.card_context(cluster.name, limit=1),
     }
 
 
@@ -98,8 +100,8 @@ def _members(_request: HttpRequest, cluster: ClusterPage) -> Context:
     )
     return {
         "space": space,
-        "bar": bar(space),
-        "charts": charts(space),
+        "bar": build_usage_bar(space),
+        "charts": build_charts(space),
         "has_proxies": any(member.role == Role.PROXY for member in cluster.members),
         "has_client_urls": has_client_urls,
         "columns": _MEMBER_COLUMNS + has_client_urls,
@@ -107,15 +109,18 @@ def _members(_request: HttpRequest, cluster: ClusterPage) -> Context:
 
 
 def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
-    return {"destinations": queries.place_list(), **snapshots.card(cluster.name)}
+    return {
+        "destinations": queries.destination_list(),
+        **snapshots.card_context(cluster.name),
+    }
 
 
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
-    return {"credentials": queries.cluster_login(cluster.name)}
+    return {"credentials": queries.cluster_credentials(cluster.name)}
 
 
 def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
-    before = operation_before(request)
+    before = operation_cursor(request)
     rows, more = queries.operation_list(cluster_name=cluster.name, before=before)
     return {"operations": rows, "more": more, "before": before}
 

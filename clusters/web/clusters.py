@@ -14,21 +14,29 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.text import say
-from clusters.web.answers import asker, page, refused, status_of, told
+from clusters.web.answers import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    render_error,
+)
 from clusters.web.forms import DeleteForm
-from clusters.web.parameters import back, whole_number, words
+from clusters.web.parameters import parse_number, return_url, text_param
 
 
 @require_POST
-@page
-def hands_off(request: HttpRequest, name: str) -> HttpResponse:
+@handle_panel_errors
+def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
     """Let the panel repair by itself, or only watch."""
     wanted = request.POST.get("hands_off") == "on"
-    generation = whole_number(request.POST.get("generation", "")) or None
-    actions.set_hands_off(asker(request), name, hands_off=wanted, generation=generation)
+    generation = parse_number(request.POST.get("generation", "")) or None
+    actions.set_repair_paused(
+        get_actor(request), name, hands_off=wanted, generation=generation
+    )
     said = _("Automatic repair of {name} is paused.")
     if not wanted:
         said = _("Automatic repair of {name} is on again.")
@@ -37,13 +45,13 @@ def hands_off(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@page
+@handle_panel_errors
 def replace_after(request: HttpRequest, name: str) -> HttpResponse:
     """Let the panel replace lost members by itself, after so many minutes."""
-    minutes = whole_number(request.POST.get("minutes", "")) or None
-    generation = whole_number(request.POST.get("generation", "")) or None
+    minutes = parse_number(request.POST.get("minutes", "")) or None
+    generation = parse_number(request.POST.get("generation", "")) or None
     changes = {"replace_after": minutes}
-    actions.change_cluster(asker(request), name, changes, generation)
+    actions.change_cluster(get_actor(request), name, changes, generation)
     said = _("Lost members of {name} are not replaced automatically.")
     if minutes is not None:
         said = ngettext(
@@ -56,12 +64,14 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@page
+@handle_panel_errors
 def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
     """Let the panel make room in the database by itself, every so many days."""
-    days = whole_number(request.POST.get("days", "")) or None
-    generation = whole_number(request.POST.get("generation", "")) or None
-    actions.change_cluster(asker(request), name, {"free_space_days": days}, generation)
+    days = parse_number(request.POST.get("days", "")) or None
+    generation = parse_number(request.POST.get("generation", "")) or None
+    actions.change_cluster(
+        get_actor(request), name, {"free_space_days": days}, generation
+    )
     said = _("{name} is not compacted and defragmented on a schedule.")
     if days is not None:
         said = ngettext(
@@ -74,11 +84,11 @@ def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@page
+@handle_panel_errors
 def accept_id(request: HttpRequest, name: str) -> HttpResponse:
     """Take the ID and the data of all members for the cluster's own."""
-    shown = words(request.POST, "cluster_id")
-    accepted = actions.accept_cluster_id(asker(request), name, cluster_id=shown)
+    shown = text_param(request.POST, "cluster_id")
+    accepted = actions.accept_cluster_id(get_actor(request), name, cluster_id=shown)
     said = _(
         "The ID {id} of {name} is accepted with its data; the panel checks it again."
     )
@@ -89,47 +99,51 @@ def accept_id(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def delete(request: HttpRequest, name: str) -> HttpResponse:
     """Say exactly what will be gone, and let it be confirmed by typing the name."""
     if request.method != "POST":
-        authorise(asker(request))
-        running = queries.removal_of(name).running
+        authorize(get_actor(request))
+        running = queries.preview_removal(name).running
         is_creating = running is not None and running.kind == "create"
         snapshot = not is_creating and request.GET.get("snapshot") != "off"
         initial = {"key": uuid4(), "snapshot": snapshot}
-        return _ask_to_confirm(request, name, DeleteForm(initial=initial))
+        return _render_confirmation(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
     form.is_valid()
     said = form.cleaned_data
     try:
-        _refuse_recreated(name, said.get("cluster", ""))
+        _reject_recreated(name, said.get("cluster", ""))
         operation = actions.delete_cluster(
-            asker(request, key=said.get("key", "")),
+            get_actor(request, key=said.get("key", "")),
             name,
             confirm=said.get("confirm", ""),
             generation=said.get("generation"),
             snapshot=said.get("snapshot", False),
         )
     except SpecError as error:
-        form.add_error("confirm", str(told(error)["what"]))
-        return _ask_to_confirm(request, name, form, status=status_of(error))
+        form.add_error("confirm", str(error_context(error)["what"]))
+        return _render_confirmation(request, name, form, status=error_status(error))
     except (ConflictError, IdempotencyError) as error:
         if error.code not in {"stale_form", "snapshot_during_create"}:
-            return refused(request, error)
+            return render_error(request, error)
         fresh = DeleteForm(initial={"key": uuid4(), "snapshot": said["snapshot"]})
-        return _ask_to_confirm(
-            request, name, fresh, conflict=told(error), status=status_of(error)
+        return _render_confirmation(
+            request,
+            name,
+            fresh,
+            conflict=error_context(error),
+            status=error_status(error),
         )
     return redirect("operation", operation_id=operation.pk)
 
 
 def _back_to_tab(request: HttpRequest, name: str) -> HttpResponse:
     """Redirect to the tab that sent the form, or else to the overview."""
-    return redirect(back(request, reverse("cluster", args=[name])))
+    return redirect(return_url(request, reverse("cluster", args=[name])))
 
 
-def _refuse_recreated(name: str, shown_uuid: str) -> None:
+def _reject_recreated(name: str, shown_uuid: str) -> None:
     """A new cluster of the same name can have the generation that the page showed."""
     if shown_uuid and shown_uuid != queries.cluster_uuid(name):
         raise ConflictError(
@@ -142,7 +156,7 @@ def _refuse_recreated(name: str, shown_uuid: str) -> None:
         )
 
 
-def _ask_to_confirm(
+def _render_confirmation(
     request: HttpRequest,
     name: str,
     form: DeleteForm,
@@ -150,7 +164,7 @@ def _ask_to_confirm(
     conflict: dict[str, object] | None = None,
     status: int = 200,
 ) -> HttpResponse:
-    removal = queries.removal_of(name)
+    removal = queries.preview_removal(name)
     form.initial["generation"] = removal.generation
     form.initial["cluster"] = queries.cluster_uuid(name)
     kept = queries.snapshot_total(cluster_uuid=form.initial["cluster"])

@@ -21,163 +21,173 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.request import ClusterRequest, StoreRequest
-from clusters.core.topology import LARGEST_SIZE, SIZES
+from clusters.core.topology import MAX_SIZE, SIZES
 from clusters.queries import CheckView
 from clusters.queries.names import free_store_name
 from clusters.queries.texts import translate
-from clusters.web.answers import INVALID, asker, page, status_of, told
+from clusters.web.answers import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
 from clusters.web.forms import ClusterForm
-from clusters.web.meeting import carried
-from clusters.web.parameters import words
-from clusters.web.plan_form import answers_of, differences
-from clusters.web.proposals import Proposal, first_answers, judge
+from clusters.web.meeting import non_empty_values
+from clusters.web.parameters import text_param
+from clusters.web.plan_form import plan_differences, request_digest
+from clusters.web.proposals import Proposal, evaluate_form, initial_form_data
 
-EVEN_SIZES = tuple(size for size in range(1, LARGEST_SIZE) if size not in SIZES)
+EVEN_SIZES = tuple(size for size in range(1, MAX_SIZE) if size not in SIZES)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
     """Show the form with its plan, or make what it says."""
     if request.method != "POST":
-        return _form(request, judge(first_answers(request.GET)))
+        return _render_form(request, evaluate_form(initial_form_data(request.GET)))
     match request.POST.get("intent"):
         case "plan":
-            return _form(request, judge(request.POST))
+            return _render_form(request, evaluate_form(request.POST))
         case "check":
-            return _checked(request)
+            return _check_without_script(request)
         case "make_store":
-            return _store_made(request)
+            return _handle_create_store(request)
         case _:
-            return _created(request)
+            return _handle_create(request)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
     """What changes beside the form while it is filled in."""
-    context = {"proposal": judge(request.POST)}
+    context = {"proposal": evaluate_form(request.POST)}
     return render(request, "clusters/_preview.html", context)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def start_check(request: HttpRequest) -> HttpResponse:
     """Begin to check the hosts of a plan."""
-    proposal = judge(request.POST)
-    context = {"check": _started(request, proposal), "proposal": proposal}
+    proposal = evaluate_form(request.POST)
+    context = {"check": _start_check(request, proposal), "proposal": proposal}
     return render(request, "clusters/_check.html", context)
 
 
 @require_safe
-@page
+@handle_panel_errors
 def check(request: HttpRequest, check_id: UUID) -> HttpResponse:
     """What the check has found so far."""
     view = queries.check_view(check_id)
     return render(request, "clusters/_check.html", {"check": view})
 
 
-def _checked(request: HttpRequest) -> HttpResponse:
+def _check_without_script(request: HttpRequest) -> HttpResponse:
     """The same without a script: the page is loaded again with the lines so far; when
     the last ones were there already, a new check begins."""
-    proposal = judge(request.POST)
+    proposal = evaluate_form(request.POST)
     if proposal.check is None or request.POST.get("checked") == "done":
-        proposal.check = _started(request, proposal)
-    return _form(request, proposal)
+        proposal.check = _start_check(request, proposal)
+    return _render_form(request, proposal)
 
 
-def _started(request: HttpRequest, proposal: Proposal) -> CheckView | None:
+def _start_check(request: HttpRequest, proposal: Proposal) -> CheckView | None:
     if proposal.plan is None:
         return None
     begun = actions.start_check(
-        asker(request),
+        get_actor(request),
         proposal.plan.spec,
         ports_may_move=proposal.plan.ports_may_move,
     )
     return queries.check_view(begun.pk)
 
 
-def _store_made(request: HttpRequest) -> HttpResponse:
+def _handle_create_store(request: HttpRequest) -> HttpResponse:
     """Create a discovery store, and show the form again while that is done."""
-    proposal = judge(request.POST)
+    proposal = evaluate_form(request.POST)
     try:
-        return _store_for(request, proposal)
+        return _create_store(request, proposal)
     except SpecError as error:
         said = [translate(problem.text) for problem in error.problems]
         proposal.form.add_error("discovery.store", said)
-        return _form(request, proposal, status=INVALID)
+        return _render_form(request, proposal, status=INVALID)
     except ConflictError as error:
-        return _form(request, proposal, status=status_of(error), conflict=told(error))
+        return _render_form(
+            request, proposal, status=error_status(error), conflict=error_context(error)
+        )
 
 
-def _store_for(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect:
+def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect:
     """A store for the chosen mode; the answers so far come back in the link."""
     wanted = StoreRequest(
         name=free_store_name(),
         protocol=proposal.meeting.card.protocol,
         host=next(iter(proposal.chosen), ""),
-        network=words(request.POST, "network", 200),
+        network=text_param(request.POST, "network", 200),
     )
-    key = f"{words(request.POST, 'key')}-{wanted.protocol}"
+    key = f"{text_param(request.POST, 'key')}-{wanted.protocol}"
     try:
-        making = str(actions.create_managed_store(asker(request, key), wanted).pk)
+        making = str(actions.create_managed_store(get_actor(request, key), wanted).pk)
     except IdempotencyError:  # pressed twice: the first one is being created
         made = (store.operation for store in proposal.meeting.fitting)
         making = next(filter(None, made), "")
-    answers = carried(request.POST, proposal.form.fields)
+    answers = non_empty_values(request.POST, proposal.form.fields)
     query = urlencode({**answers, "making": making}, doseq=True)
     return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
 
 
-def _created(request: HttpRequest) -> HttpResponse:
+def _handle_create(request: HttpRequest) -> HttpResponse:
     form = ClusterForm(request.POST)
     if not form.is_valid():
-        return _form(request, judge(request.POST), status=INVALID)
+        return _render_form(request, evaluate_form(request.POST), status=INVALID)
     wanted = form.to_request()
-    by = asker(request, words(request.POST, "key"))
+    by = get_actor(request, text_param(request.POST, "key"))
     try:
         operation = actions.create_cluster(
-            by, wanted, previewed=_previewed(request.POST, wanted)
+            by, wanted, previewed=_previewed_fingerprint(request.POST, wanted)
         )
     except SpecError as error:
-        return _form(request, _judged_again(request.POST, error), status=INVALID)
+        return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
     except IdempotencyError as error:
-        fresh = {"key": str(uuid4()), "conflict": told(error)}
-        return _form(request, judge(request.POST), status=status_of(error), **fresh)
+        fresh = {"key": str(uuid4()), "conflict": error_context(error)}
+        return _render_form(
+            request, evaluate_form(request.POST), status=error_status(error), **fresh
+        )
     except ConflictError as error:
-        return _conflict(request, error)
+        return _render_conflict(request, error)
     return redirect("operation", operation_id=operation.pk)
 
 
-def _previewed(data: QueryDict, wanted: ClusterRequest) -> str:
+def _previewed_fingerprint(data: QueryDict, wanted: ClusterRequest) -> str:
     """The plan that was shown for these answers; none when they were changed since."""
-    same = data.get("answers") == answers_of(wanted)
-    return words(data, "previewed") if same else ""
+    same = data.get("answers") == request_digest(wanted)
+    return text_param(data, "previewed") if same else ""
 
 
-def _judged_again(data: QueryDict, error: SpecError) -> Proposal:
+def _reevaluate(data: QueryDict, error: SpecError) -> Proposal:
     """The problems of now; those of the attempt when they have gone meanwhile."""
-    proposal = judge(data)
+    proposal = evaluate_form(data)
     if not proposal.problem_fields:
         proposal.form.add_problems(error.problems)
     return proposal
 
 
-def _conflict(request: HttpRequest, error: ConflictError) -> HttpResponse:
-    proposal = judge(request.POST)
+def _render_conflict(request: HttpRequest, error: ConflictError) -> HttpResponse:
+    proposal = evaluate_form(request.POST)
     changed: tuple[Any, ...] = ()
     if error.code == "plan_changed" and proposal.plan:
-        changed = differences(request.POST.get("seen", ""), proposal.plan)
-    return _form(
+        changed = plan_differences(request.POST.get("seen", ""), proposal.plan)
+    return _render_form(
         request,
         proposal,
-        status=status_of(error),
-        conflict=told(error),
+        status=error_status(error),
+        conflict=error_context(error),
         differences=changed,
     )
 
 
-def _form(
+def _render_form(
     request: HttpRequest, proposal: Proposal, *, status: int = 200, **more: Any
 ) -> HttpResponse:
     key = request.POST.get("key") or str(uuid4())

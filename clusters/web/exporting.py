@@ -5,27 +5,27 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from clusters import queries
-from clusters.queries.exports import FORMATS, export
-from clusters.web.answers import page
+from clusters.queries.exports import FORMATS, export_cluster
+from clusters.web.answers import handle_panel_errors
 
 
 @require_safe
-@page
+@handle_panel_errors
 def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
     """The files of one form, beside the other forms."""
     context = {
         "cluster": queries.cluster_row(name),
-        "export": export(name, form),
+        "export": export_cluster(name, form),
         "formats": FORMATS,
     }
     return render(request, "exports/detail.html", context)
 
 
 @require_safe
-@page
+@handle_panel_errors
 def download(request: HttpRequest, name: str, form: str, file: str) -> HttpResponse:  # noqa: ARG001 (every view gets it)
     """One of the files."""
-    made = export(name, form)
+    made = export_cluster(name, form)
     text = dict(made.files).get(file)
     if text is None:
         raise Http404

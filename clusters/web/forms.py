@@ -10,25 +10,25 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.errors import Problem
 from clusters.core.options import OPTIONS
 from clusters.core.request import ClusterRequest
-from clusters.core.request_fields import CLUSTER_FIELDS, said
+from clusters.core.request_fields import CLUSTER_FIELDS, with_field_defaults
 from clusters.core.spec import LOOPBACK, BootstrapMode
 from clusters.forms import PRESELECTED_OPTIONS, request_fields
 from clusters.queries.texts import translate
-from clusters.web.fields import Several
+from clusters.web.fields import MultipleValueField
 from clusters.web.meeting_fields import PREFIX, discovery_fields, discovery_request
-from clusters.web.option_form import WithOptions
+from clusters.web.option_form import BaseOptionsForm
 
 # What everybody is asked; all else is one click away.
-_FIRST = frozenset({"name", "size", "hosts", "accept"})
+_BASIC_FIELDS = frozenset({"name", "size", "hosts", "accept"})
 PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
-_AT_FIRST = {
+_INITIAL_VALUES = {
     **PRESELECTED,
     "bootstrap": BootstrapMode.STATIC.value,
     "bind_address": LOOPBACK,
 }
 
 
-class ClusterForm(WithOptions):
+class ClusterForm(BaseOptionsForm):
     """Everything one can say of a new cluster; most of it may stay empty."""
 
     def __init__(self, *given: Any, **named: Any) -> None:
@@ -36,8 +36,8 @@ class ClusterForm(WithOptions):
         self.fields.update(request_fields(CLUSTER_FIELDS))
         self.fields["size"].required = True
         self.fields["size"].error_messages["required"] = _("Choose a size.")
-        self.fields["hosts"] = Several(label=_("Hosts"), required=False)
-        self.fields["accept"] = Several(required=False)
+        self.fields["hosts"] = MultipleValueField(label=_("Hosts"), required=False)
+        self.fields["accept"] = MultipleValueField(required=False)
         self.fields["other_version"] = forms.CharField(
             label=_("Another version"),
             max_length=40,
@@ -50,7 +50,7 @@ class ClusterForm(WithOptions):
     def to_request(self) -> ClusterRequest:
         """The request; what could not be read of it is as if it had been left empty."""
         asked = defaultdict(str, self.cleaned_data)
-        answers = said(CLUSTER_FIELDS, asked)
+        answers = with_field_defaults(CLUSTER_FIELDS, asked)
         return ClusterRequest(
             **{
                 **answers,
@@ -108,7 +108,7 @@ class ClusterForm(WithOptions):
 
     def is_setting(self, name: str) -> bool:
         """Whether a field is in the part that is closed at first."""
-        return name in self.fields and name not in _FIRST
+        return name in self.fields and name not in _BASIC_FIELDS
 
     @property
     def changed_settings(self) -> tuple[str, ...]:
@@ -117,7 +117,7 @@ class ClusterForm(WithOptions):
             name
             for name in self.fields
             if self.is_setting(name)
-            and self.data.get(name, "") not in {"", _AT_FIRST.get(name)}
+            and self.data.get(name, "") not in {"", _INITIAL_VALUES.get(name)}
         )
 
 

@@ -7,22 +7,22 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
-from clusters.web.answers import asker, is_part, page
+from clusters.web.answers import get_actor, handle_panel_errors, is_partial_request
 
 
 @require_safe
-@page
+@handle_panel_errors
 def host_list(request: HttpRequest) -> HttpResponse:
     """Where members can run, and what is missing where they can not."""
-    template = "hosts/_live.html" if is_part(request) else "hosts/list.html"
+    template = "hosts/_live.html" if is_partial_request(request) else "hosts/list.html"
     return render(request, template, {"hosts": queries.host_list()})
 
 
 @require_POST
-@page
+@handle_panel_errors
 def accept_engine(request: HttpRequest, name: str) -> HttpResponse:
     """Take the Docker engine that is there now for the host's own."""
-    actions.accept_engine(asker(request), name)
+    actions.accept_engine(get_actor(request), name)
     said = _("The Docker engine of {name} is accepted; the panel checks it again.")
     messages.success(request, said.replace("{name}", name))
     return redirect("hosts")

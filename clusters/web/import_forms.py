@@ -9,10 +9,10 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.compose.tickets import TokenChoice
 from clusters.core.errors import Problem
-from clusters.queries import Surroundings
+from clusters.queries import ProvisioningEnvironment
 from clusters.queries.imports import ImportView, read_import
 from clusters.queries.texts import translate
-from clusters.web.fields import Several
+from clusters.web.fields import MultipleValueField
 
 KEEP = TokenChoice.KEEP.value
 
@@ -54,7 +54,7 @@ class ImportForm(forms.Form):
     discovery = forms.CharField(
         label=_("Discovery token in the file"), max_length=20, required=False
     )
-    accept = Several(required=False)
+    accept = MultipleValueField(required=False)
 
     def __init__(self, *given: Any, **named: Any) -> None:
         super().__init__(*given, **named)
@@ -78,7 +78,7 @@ class ImportForm(forms.Form):
         """The fields of that part that were filled in."""
         return tuple(n for n in self.fields if self.is_setting(n) and self.data.get(n))
 
-    def read(self, around: Surroundings) -> ImportView:
+    def read(self, around: ProvisioningEnvironment) -> ImportView:
         asked = defaultdict(str, self.cleaned_data)
         return read_import(
             self.data.get("compose", ""),

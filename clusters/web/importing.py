@@ -15,17 +15,23 @@ from clusters import actions, queries
 from clusters.core.compose.pasting import decode
 from clusters.core.compose.reading import SEVERAL_CLUSTERS
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
-from clusters.queries.compose_text import LARGEST, MOST_BYTES
+from clusters.queries.compose_text import MAX_COMPOSE_SIZE, MAX_FILE_BYTES
 from clusters.queries.imports import ImportView
 from clusters.queries.offers import default_host
-from clusters.web.answers import INVALID, asker, page, status_of, told
+from clusters.web.answers import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
 from clusters.web.import_forms import KEEP, ImportForm
-from clusters.web.parameters import words
-from clusters.web.plan_form import Blocker, Judged, differences
+from clusters.web.parameters import text_param
+from clusters.web.plan_form import BaseProposal, Blocker, plan_differences
 
 
 @dataclass(kw_only=True, slots=True)
-class ImportProposal(Judged):
+class ImportProposal(BaseProposal):
     """The form, what was understood of the file, and what it would make."""
 
     form: ImportForm
@@ -52,7 +58,7 @@ class ImportProposal(Judged):
     @property
     def max_bytes(self) -> int:
         """Of a file that may be read; in UTF-16 a letter has two."""
-        return 2 * LARGEST
+        return 2 * MAX_COMPOSE_SIZE
 
     @property
     def has_token(self) -> bool:
@@ -86,27 +92,27 @@ class ImportProposal(Judged):
 
 @sensitive_post_parameters("env_file")
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
     """Show the form with what was read of the file, or make it."""
     if request.method != "POST":
-        return _form(request, _judge(_first_answers()))
+        return _render_form(request, _evaluate(_initial_data()))
     data = _with_upload(request)
     if request.POST.get("intent") == "plan":
-        return _form(request, _judge(data))
-    return _created(request, data)
+        return _render_form(request, _evaluate(data))
+    return _handle_create(request, data)
 
 
 @sensitive_post_parameters("env_file")
 @require_POST
-@page
+@handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
     """What changes beside the form while it is filled in."""
-    context = {"proposal": _judge(_with_upload(request))}
+    context = {"proposal": _evaluate(_with_upload(request))}
     return render(request, "imports/_preview.html", context)
 
 
-def _first_answers() -> QueryDict:
+def _initial_data() -> QueryDict:
     data = QueryDict(mutable=True)
     data["name"] = queries.free_name("imported")
     data["host"] = default_host()
@@ -120,14 +126,14 @@ def _with_upload(request: HttpRequest) -> QueryDict:
     for name, field in (("file", "compose"), ("env", "env_file")):
         sent = request.FILES.get(name)
         if isinstance(sent, UploadedFile) and sent.size:
-            data[field] = decode(sent.read(MOST_BYTES + 1))
+            data[field] = decode(sent.read(MAX_FILE_BYTES + 1))
     return data
 
 
-def _judge(data: QueryDict) -> ImportProposal:
+def _evaluate(data: QueryDict) -> ImportProposal:
     form = ImportForm(data)
     form.is_valid()
-    around = queries.surroundings()
+    around = queries.load_environment()
     proposal = ImportProposal(form=form, hosts=around.hosts)
     if not form.has_file:
         return proposal
@@ -139,37 +145,39 @@ def _judge(data: QueryDict) -> ImportProposal:
     return proposal
 
 
-def _created(request: HttpRequest, data: QueryDict) -> HttpResponse:
-    proposal = _judge(data)
+def _handle_create(request: HttpRequest, data: QueryDict) -> HttpResponse:
+    proposal = _evaluate(data)
     if proposal.view is None:
         proposal.form.add_error("compose", _("Paste a Compose file or choose one."))
-        return _form(request, proposal, status=INVALID)
+        return _render_form(request, proposal, status=INVALID)
     if proposal.lost_env_file:
-        return _form(request, proposal, status=INVALID)
-    by = asker(request, words(request.POST, "key"))
+        return _render_form(request, proposal, status=INVALID)
+    by = get_actor(request, text_param(request.POST, "key"))
     try:
         operation = actions.import_cluster(
             by,
             proposal.view,
             accept=proposal.form.accepted,
-            previewed=_previewed(data, proposal),
+            previewed=_previewed_fingerprint(data, proposal),
         )
     except SpecError as error:
         if not proposal.problem_fields:
             proposal.form.add_problems(error.problems)
-        return _form(request, proposal, status=INVALID)
+        return _render_form(request, proposal, status=INVALID)
     except (ConflictError, IdempotencyError) as error:
-        return _form(request, proposal, status=status_of(error), conflict=error)
+        return _render_form(
+            request, proposal, status=error_status(error), conflict=error
+        )
     return redirect("operation", operation_id=operation.pk)
 
 
-def _previewed(data: QueryDict, proposal: ImportProposal) -> str:
+def _previewed_fingerprint(data: QueryDict, proposal: ImportProposal) -> str:
     """The plan that was shown for these answers; none when they were changed since."""
     same = data.get("answers") == proposal.answers
-    return words(data, "previewed") if same else ""
+    return text_param(data, "previewed") if same else ""
 
 
-def _form(
+def _render_form(
     request: HttpRequest,
     proposal: ImportProposal,
     *,
@@ -183,8 +191,8 @@ def _form(
         "proposal": proposal,
         "key": fresh if is_used else request.POST.get("key") or fresh,
         "is_refused": status == INVALID,
-        "conflict": told(conflict) if conflict else None,
-        "differences": differences(seen, proposal.plan)
+        "conflict": error_context(conflict) if conflict else None,
+        "differences": plan_differences(seen, proposal.plan)
         if conflict and conflict.code == "plan_changed" and proposal.plan
         else (),
     }

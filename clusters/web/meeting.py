@@ -8,18 +8,18 @@ from django.http import QueryDict
 
 from clusters import queries
 from clusters.core.errors import NotFoundError
-from clusters.core.request import ClusterRequest, HostOffer
+from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.spec import BootstrapMode, HostKind
 from clusters.core.ticketing import dns_kind
 from clusters.queries import HostView, ModeCard, OperationProgress, StoreRow
-from clusters.web.meeting_fields import mode_of
-from clusters.web.parameters import words
+from clusters.web.meeting_fields import parse_mode
+from clusters.web.parameters import text_param
 
 _WITH_STORE = frozenset({BootstrapMode.DISCOVERY_V2, BootstrapMode.DISCOVERY_V3})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Meeting:
+class DiscoverySection:
     """`making` is the operation that makes a store which this form asked for."""
 
     mode: BootstrapMode
@@ -48,36 +48,36 @@ class Meeting:
         return tuple(store.name for store in self.fitting)
 
 
-def meeting_of(
+def build_discovery_section(
     request: ClusterRequest, data: QueryDict, chosen: Sequence[HostView]
-) -> Meeting:
-    mode = mode_of(request.bootstrap)
-    return Meeting(
+) -> DiscoverySection:
+    mode = parse_mode(request.bootstrap)
+    return DiscoverySection(
         mode=mode,
         modes=queries.mode_cards(request),
         stores=queries.store_list() if mode in _WITH_STORE else (),
         service=queries.public_service(),
-        making=_making(words(data, "making")),
-        dns=_dns(request, chosen) if mode == BootstrapMode.DNS_SRV else "",
+        making=_store_operation(text_param(data, "making")),
+        dns=_dns_kind(request, chosen) if mode == BootstrapMode.DNS_SRV else "",
     )
 
 
-def _dns(request: ClusterRequest, chosen: Sequence[HostView]) -> str:
+def _dns_kind(request: ClusterRequest, chosen: Sequence[HostView]) -> str:
     """Who keeps the zone: as it was said, or as the panel would choose."""
     if request.discovery.dns or not chosen:
         return request.discovery.dns
-    hosts = [HostOffer(name=h.name, kind=HostKind(h.kind)) for h in chosen]
+    hosts = [HostCandidate(name=h.name, kind=HostKind(h.kind)) for h in chosen]
     return dns_kind(request, hosts).value
 
 
-def _making(written: str) -> OperationProgress | None:
+def _store_operation(written: str) -> OperationProgress | None:
     try:
         return queries.operation_progress(UUID(written))
     except (ValueError, NotFoundError):
         return None
 
 
-def carried(data: QueryDict, known: Iterable[str]) -> Mapping[str, list[str]]:
+def non_empty_values(data: QueryDict, known: Iterable[str]) -> Mapping[str, list[str]]:
     """The answers that a link can bring back into the form: all that say something."""
     return {
         name: values

@@ -14,7 +14,7 @@ from clusters.forms import request_fields
 PREFIX = "discovery."
 
 
-def mode_of(written: str) -> BootstrapMode:
+def parse_mode(written: str) -> BootstrapMode:
     """The mode that is chosen; static when it is none that there is."""
     known = {mode.value for mode in BootstrapMode}
     return BootstrapMode(written) if written in known else BootstrapMode.STATIC
@@ -22,7 +22,7 @@ def mode_of(written: str) -> BootstrapMode:
 
 def discovery_request(mode: str, asked: Mapping[str, Any]) -> DiscoveryRequest:
     """What was said for this mode; what was typed for another one does not count."""
-    named = FIELDS[mode_of(mode)]
+    named = FIELDS[parse_mode(mode)]
     given: dict[str, Any] = {name: asked[f"{PREFIX}{name}"] for name in named}
     return DiscoveryRequest(**{name: said for name, said in given.items() if said})
 

@@ -8,20 +8,29 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
-from clusters.models.operation import State
+from clusters.models.operation import OperationState
 from clusters.queries.operations import EventLine
-from clusters.web.answers import asker, is_part, page
-from clusters.web.parameters import back, one_of, operation_before, whole_number, words
-from clusters.web.prefill import ways_out
-from clusters.web.timeline import timeline
+from clusters.web.answers import get_actor, handle_panel_errors, is_partial_request
+from clusters.web.parameters import (
+    choice_param,
+    operation_cursor,
+    parse_number,
+    return_url,
+    text_param,
+)
+from clusters.web.prefill import remedy_links
+from clusters.web.timeline import build_timeline
 
 
 @require_safe
-@page
+@handle_panel_errors
 def operation_list(request: HttpRequest) -> HttpResponse:
     """Everything that was done or is being done, newest first."""
-    search, state = words(request.GET, "q"), one_of(request.GET, "state", State)
-    before = operation_before(request)
+    search, state = (
+        text_param(request.GET, "q"),
+        choice_param(request.GET, "state", OperationState),
+    )
+    before = operation_cursor(request)
     rows, more = queries.operation_list(search=search, state=state, before=before)
     context = {
         "operations": rows,
@@ -29,93 +38,97 @@ def operation_list(request: HttpRequest) -> HttpResponse:
         "before": before,
         "search": search,
         "state": state,
-        "states": list(State),
+        "states": list(OperationState),
     }
-    template = "operations/_live.html" if is_part(request) else "operations/list.html"
+    template = (
+        "operations/_live.html"
+        if is_partial_request(request)
+        else "operations/list.html"
+    )
     return render(request, template, context)
 
 
 @require_safe
-@page
+@handle_panel_errors
 def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """One operation: what, why, what to do, its steps and its whole log."""
     progress = queries.operation_progress(operation_id)
     context: dict[str, Any] = {
         "operation": progress,
-        "timeline": timeline(progress),
-        "ways_out": ways_out(progress),
+        "timeline": build_timeline(progress),
+        "ways_out": remedy_links(progress),
     }
-    if is_part(request):
-        after = whole_number(request.GET.get("after", ""))
-        context["lines"] = _log(operation_id, after)
+    if is_partial_request(request):
+        after = parse_number(request.GET.get("after", ""))
+        context["lines"] = _read_log(operation_id, after)
         return render(request, "operations/_progress.html", context)
-    context["lines"] = _log(operation_id)
+    context["lines"] = _read_log(operation_id)
     return render(request, "operations/detail.html", context)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def cancel(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Ask for an end at the next step border."""
-    actions.cancel_operation(asker(request), operation_id)
+    actions.cancel_operation(get_actor(request), operation_id)
     return redirect("operation", operation_id=operation_id)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def pause(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Ask for a stop before the next member."""
-    actions.pause_operation(asker(request), operation_id)
+    actions.pause_operation(get_actor(request), operation_id)
     return redirect("operation", operation_id=operation_id)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def resume(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Let it go on."""
-    actions.resume_operation(asker(request), operation_id)
+    actions.resume_operation(get_actor(request), operation_id)
     return redirect("operation", operation_id=operation_id)
 
 
 @require_POST
-@page
-def take_back(request: HttpRequest, operation_id: UUID) -> HttpResponse:
+@handle_panel_errors
+def roll_back_member(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Let the latest member be as it was, and no other."""
-    member = words(request.POST, "member")
-    actions.take_member_back(asker(request), operation_id, member=member)
+    member = text_param(request.POST, "member")
+    actions.roll_back_member(get_actor(request), operation_id, member=member)
     return redirect("operation", operation_id=operation_id)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def retry(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Ask for the same again, and show the new operation."""
     snapshot = request.POST.get("snapshot") != "off"
-    again = actions.retry_operation(asker(request), operation_id, snapshot=snapshot)
+    again = actions.retry_operation(get_actor(request), operation_id, snapshot=snapshot)
     return redirect("operation", operation_id=again.pk)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def dismiss(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Take one failure off the first page, for everybody."""
-    actions.dismiss_failure(asker(request), operation_id)
-    return redirect(back(request))
+    actions.dismiss_failure(get_actor(request), operation_id)
+    return redirect(return_url(request))
 
 
 @require_POST
-@page
+@handle_panel_errors
 def dismiss_all(request: HttpRequest) -> HttpResponse:
     """The same for all that had failed when the page was made."""
-    newest = words(request.POST, "newest")
+    newest = text_param(request.POST, "newest")
     try:
-        actions.dismiss_failures(asker(request), UUID(newest))
+        actions.dismiss_failures(get_actor(request), UUID(newest))
     except ValueError as error:
         raise Http404 from error
-    return redirect(back(request))
+    return redirect(return_url(request))
 
 
-def _log(operation_id: UUID, after: int = 0) -> list[EventLine]:
+def _read_log(operation_id: UUID, after: int = 0) -> list[EventLine]:
     """All lines after a number; the desk hands them out in pages."""
     lines: list[EventLine] = []
     while some := queries.events_after(operation_id, after):

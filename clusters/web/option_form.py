@@ -7,7 +7,7 @@ from django import forms
 
 from clusters.core.container_settings import ContainerChanges
 from clusters.core.errors import Problem
-from clusters.core.option_changes import Changes
+from clusters.core.option_changes import OptionChanges
 from clusters.core.option_input import format_option, option_value
 from clusters.core.option_values import Value
 from clusters.core.options import OPTIONS
@@ -26,7 +26,7 @@ COMMON_OPTIONS = (
 )
 
 
-class WithOptions(forms.Form):
+class BaseOptionsForm(forms.Form):
     """A form with a field for each option; left empty, etcd decides."""
 
     def __init__(self, *given: Any, **named: Any) -> None:
@@ -53,7 +53,7 @@ class WithOptions(forms.Form):
         return [self[f"{PREFIX}{n}"] for n in OPTIONS if n not in COMMON_OPTIONS]
 
 
-class OptionsForm(WithOptions):
+class OptionsForm(BaseOptionsForm):
     """The options of a cluster that exists, first as they are.
 
     `container` has the settings of its members' containers, if they have any.
@@ -69,9 +69,11 @@ class OptionsForm(WithOptions):
         written = {
             f"{PREFIX}{name}": format_option(name, value) for name, value in now.items()
         }
-        written |= {name: as_lines(value) for name, value in container.items()}
+        written |= {
+            name: format_field_value(value) for name, value in container.items()
+        }
         self.current = {f"{PREFIX}{name}": "" for name in OPTIONS} | written
-        super().__init__(_merged(sent, self.current) if self.is_asked else written)
+        super().__init__(_merge_edits(sent, self.current) if self.is_asked else written)
         rows = {
             name: row for name, row in CONTAINER_FIELDS.items() if name in container
         }
@@ -81,7 +83,7 @@ class OptionsForm(WithOptions):
         self._container = container
 
     @property
-    def changes(self) -> Changes:
+    def changes(self) -> OptionChanges:
         """What was typed that is not so yet; the rules of options judge it."""
         if not self.is_asked:
             return {}
@@ -118,14 +120,14 @@ class OptionsForm(WithOptions):
         return option_value(name, written) if written else None
 
 
-def as_lines(value: Any) -> str:
+def format_field_value(value: Any) -> str:
     """As the form writes it: a label a line."""
     if isinstance(value, Mapping):
         return "\n".join(f"{name}={text}" for name, text in value.items())
     return str(value)
 
 
-def _merged(sent: Mapping[str, Any], current: Mapping[str, str]) -> dict[str, str]:
+def _merge_edits(sent: Mapping[str, Any], current: Mapping[str, str]) -> dict[str, str]:
     """The submitted values, with current ones in fields that the user did not edit.
 
     Otherwise an open form would revert what somebody else has changed meanwhile.

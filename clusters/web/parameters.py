@@ -10,20 +10,20 @@ from clusters.core.errors import NotFoundError
 from clusters.queries import operation_progress
 
 
-def whole_number(written: str) -> int:
+def parse_number(written: str) -> int:
     return int(written[:9]) if written.isascii() and written.isdigit() else 0
 
 
-def words(values: QueryDict, name: str, limit: int = 60) -> str:
+def text_param(values: QueryDict, name: str, limit: int = 60) -> str:
     """One line of text; what can not be printed can not be searched for either."""
-    return clean(values.get(name, ""), limit)
+    return clean_text(values.get(name, ""), limit)
 
 
-def clean(written: str, limit: int) -> str:
+def clean_text(written: str, limit: int) -> str:
     return "".join(c for c in written[:limit] if c.isprintable()).strip()
 
 
-def operation_before(request: HttpRequest) -> str:
+def operation_cursor(request: HttpRequest) -> str:
     """The operation after which a page of the list begins, when there is such a one."""
     written = request.GET.get("before", "")
     try:
@@ -33,13 +33,13 @@ def operation_before(request: HttpRequest) -> str:
     return written
 
 
-def one_of(values: QueryDict, name: str, known: Iterable[str]) -> str:
+def choice_param(values: QueryDict, name: str, known: Iterable[str]) -> str:
     """One of the words that are known, or none."""
     written = values.get(name, "")
     return written if written in set(known) else ""
 
 
-def back(request: HttpRequest, otherwise: str = "/") -> str:
+def return_url(request: HttpRequest, otherwise: str = "/") -> str:
     """The page of this panel from which a form was sent."""
     page = request.POST.get("next", "")
     is_ours = url_has_allowed_host_and_scheme(page, {request.get_host()})

@@ -8,19 +8,19 @@ from django import forms
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import Problem
-from clusters.core.place_fields import PLACE_FIELDS, SECRET_FIELDS
-from clusters.core.places import PlaceRequest, request_of
+from clusters.core.place_fields import DESTINATION_FIELDS, SECRET_FIELDS
+from clusters.core.places import DestinationRequest, build_destination_request
 from clusters.forms import request_fields
 from clusters.queries.texts import translate
 
 FOLDER, BUCKET = "folder", "bucket"
-_ONLY_BUCKETS = (
+_BUCKET_FIELDS = (
     *("endpoint", "region", "virtual_host", "ca"),
     *("access_key", "secret_key"),
 )
 
 
-class PlaceForm(forms.Form):
+class DestinationForm(forms.Form):
     """Everything one can say of a new place; `kind` decides what counts."""
 
     kind = forms.CharField(label=_("Location"), max_length=20, required=False)
@@ -33,7 +33,7 @@ class PlaceForm(forms.Form):
     encrypt = forms.CharField(label=_("Encryption"), max_length=20, required=False)
     passphrase_again = forms.CharField(
         label=_("Repeat the passphrase"),
-        max_length=PLACE_FIELDS["passphrase"].max_length,
+        max_length=DESTINATION_FIELDS["passphrase"].max_length,
         required=False,
         strip=False,
         help_text=_(
@@ -43,7 +43,7 @@ class PlaceForm(forms.Form):
 
     def __init__(self, *given: Any, **named: Any) -> None:
         super().__init__(*given, **named)
-        self.fields.update(request_fields(PLACE_FIELDS))
+        self.fields.update(request_fields(DESTINATION_FIELDS))
         for name in SECRET_FIELDS:
             self.fields[name].strip = False  # type: ignore[attr-defined]  # a text
         self.fields["passphrase"].help_text = _(
@@ -75,13 +75,15 @@ class PlaceForm(forms.Form):
             words = _("A folder begins with /. For a bucket, choose “An S3 bucket”.")
             self.add_error("address", words)
 
-    def to_request(self) -> PlaceRequest:
+    def to_request(self) -> DestinationRequest:
         """The request; what could not be read is as if it had been left empty."""
         asked = defaultdict(str, self.cleaned_data)
-        said = {name: asked[name] or row.default for name, row in PLACE_FIELDS.items()}
+        said = {
+            name: asked[name] or row.default for name, row in DESTINATION_FIELDS.items()
+        }
         if not self.is_bucket:
-            said |= {name: PLACE_FIELDS[name].default for name in _ONLY_BUCKETS}
-        return request_of({**said, "name": asked["name"]})
+            said |= {name: DESTINATION_FIELDS[name].default for name in _BUCKET_FIELDS}
+        return build_destination_request({**said, "name": asked["name"]})
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Show each problem beside its field."""
@@ -91,12 +93,12 @@ class PlaceForm(forms.Form):
                 self.add_error(problem.field, translate(problem.text))
 
 
-class KeyForm(forms.Form):
+class AccessKeyForm(forms.Form):
     """Another key for a bucket."""
 
     def __init__(self, *given: Any, **named: Any) -> None:
         super().__init__(*given, **named)
-        rows = {name: PLACE_FIELDS[name] for name in ("access_key", "secret_key")}
+        rows = {name: DESTINATION_FIELDS[name] for name in ("access_key", "secret_key")}
         self.fields.update(request_fields(rows))
 
     def add_problems(self, problems: Iterable[Problem]) -> None:

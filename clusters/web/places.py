@@ -14,41 +14,51 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import SpecError
-from clusters.web.answers import asker, is_part, page, status_of, told
-from clusters.web.place_forms import FOLDER, KeyForm, PlaceForm
+from clusters.web.answers import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+)
+from clusters.web.place_forms import FOLDER, AccessKeyForm, DestinationForm
 
 
 @require_safe
-@page
-def place_list(request: HttpRequest) -> HttpResponse:
+@handle_panel_errors
+def destination_list(request: HttpRequest) -> HttpResponse:
     """Those that cannot be used come first, with the cause."""
     template = (
-        "destinations/_rows.html" if is_part(request) else "destinations/list.html"
+        "destinations/_rows.html"
+        if is_partial_request(request)
+        else "destinations/list.html"
     )
-    places = sorted(queries.place_list(), key=lambda place: place.usable is not False)
+    places = sorted(
+        queries.destination_list(), key=lambda place: place.usable is not False
+    )
     return render(request, template, {"places": places})
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def add(request: HttpRequest) -> HttpResponse:
     """The form of a new one."""
-    authorise(asker(request))
+    authorize(get_actor(request))
     if request.method != "POST":
-        form = PlaceForm({"kind": FOLDER, "encrypt": "yes"})
+        form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
         form.errors.clear()
         return render(request, "destinations/form.html", {"form": form})
-    form = PlaceForm(request.POST)
+    form = DestinationForm(request.POST)
     if not form.is_valid():
         status: int = HTTPStatus.UNPROCESSABLE_ENTITY
         return render(request, "destinations/form.html", {"form": form}, status=status)
     try:
-        place = actions.add_place(asker(request), form.to_request())
+        place = actions.add_destination(get_actor(request), form.to_request())
     except SpecError as error:
         form.add_problems(error.problems)
-        status = status_of(error)
+        status = error_status(error)
         return render(request, "destinations/form.html", {"form": form}, status=status)
     said = _("Added {name}. Checking the destination now.").replace(
         "{name}", place.name
@@ -58,21 +68,23 @@ def add(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def change_key(request: HttpRequest, name: str) -> HttpResponse:
     """Another key for a bucket, when the old one ends."""
-    authorise(asker(request))
-    context = {"place": queries.place_row(name)}
+    authorize(get_actor(request))
+    context = {"place": queries.destination_row(name)}
     if request.method != "POST":
-        return render(request, "destinations/key.html", {**context, "form": KeyForm()})
-    form = KeyForm(request.POST)
+        return render(
+            request, "destinations/key.html", {**context, "form": AccessKeyForm()}
+        )
+    form = AccessKeyForm(request.POST)
     form.is_valid()
     key = {n: form.cleaned_data.get(n, "") for n in ("access_key", "secret_key")}
     try:
-        actions.change_key(asker(request), name, **key)
+        actions.change_key(get_actor(request), name, **key)
     except SpecError as error:
         form.add_problems(error.problems)
-        status = status_of(error)
+        status = error_status(error)
         return render(
             request, "destinations/key.html", {**context, "form": form}, status=status
         )
@@ -81,21 +93,21 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def remove(request: HttpRequest, name: str) -> HttpResponse:
     """Say what stays, and let it be confirmed by typing the name."""
-    authorise(asker(request))
-    context: dict[str, object] = {"place": queries.place_row(name)}
+    authorize(get_actor(request))
+    context: dict[str, object] = {"place": queries.destination_row(name)}
     if request.method != "POST":
         return render(request, "destinations/remove.html", context)
     try:
-        actions.remove_place(
-            asker(request), name, confirm=request.POST.get("confirm", "").strip()
+        actions.remove_destination(
+            get_actor(request), name, confirm=request.POST.get("confirm", "").strip()
         )
     except SpecError as error:
-        context["wrong"] = told(error)["what"]
+        context["wrong"] = error_context(error)["what"]
         return render(
-            request, "destinations/remove.html", context, status=status_of(error)
+            request, "destinations/remove.html", context, status=error_status(error)
         )
     said = _("Removed {name} from the panel.").replace("{name}", name)
     messages.success(request, said)
@@ -103,19 +115,19 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@page
-def look(request: HttpRequest, name: str) -> HttpResponse:
+@handle_panel_errors
+def sync(request: HttpRequest, name: str) -> HttpResponse:
     """Have a worker go there now."""
-    actions.look_at_place(asker(request), name)
+    actions.check_destination(get_actor(request), name)
     messages.success(request, _("Checking the destination now."))
     return redirect("places")
 
 
 @require_POST
-@page
+@handle_panel_errors
 def fetch(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Bring a snapshot to the panel's disk."""
-    row = actions.fetch_snapshot(asker(request), snapshot_id)
+    row = actions.fetch_snapshot(get_actor(request), snapshot_id)
     if request.POST.get("at") == "cluster":
         return redirect("cluster_backups", name=row.cluster_name)
     return redirect("snapshots")

@@ -16,12 +16,12 @@ from django.utils.translation import gettext_lazy as _
 from clusters import queries
 from clusters.core.errors import Problem
 from clusters.core.request import ClusterRequest
-from clusters.queries import CheckView, HostView, PlanPreview, Surroundings
+from clusters.queries import CheckView, HostView, PlanPreview, ProvisioningEnvironment
 from clusters.queries.texts import translate
 from clusters.web.timeline import PlanLine, plan_phases
 
 # Of the hidden field that says what a person saw.
-_MOST_SEEN = 4000
+_MAX_SHOWN_PLAN_LENGTH = 4000
 
 _COLUMNS: Mapping[str, str | Promise] = {
     "host": _("host"),
@@ -32,7 +32,7 @@ _COLUMNS: Mapping[str, str | Promise] = {
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Warned:
+class FieldWarning:
     """A warning beside its field; `is_accepted` when its box is ticked."""
 
     field: str
@@ -68,7 +68,7 @@ class PlanForm(Protocol):
 
 
 @dataclass(kw_only=True, slots=True)
-class Judged:
+class BaseProposal:
     """A form and what is shown with it.
 
     `answers` tells the answers that the plan belongs to from those that were changed
@@ -77,7 +77,7 @@ class Judged:
 
     form: PlanForm
     hosts: tuple[HostView, ...]
-    warnings: tuple[Warned, ...] = ()
+    warnings: tuple[FieldWarning, ...] = ()
     plan: PlanPreview | None = None
     phases: list[tuple[str, list[PlanLine]]] = field(default_factory=list)
     seen: str = ""
@@ -86,19 +86,21 @@ class Judged:
     accepted: tuple[str, ...] = ()
     check: CheckView | None = None
 
-    def evaluate(self, request: ClusterRequest, around: Surroundings) -> None:
+    def evaluate(
+        self, request: ClusterRequest, around: ProvisioningEnvironment
+    ) -> None:
         """Compare a request with all rules, and draw its plan when they hold."""
-        found = queries.judge_cluster(request, around)
+        found = queries.evaluate_cluster(request, around)
         self.accepted = request.accept
-        self.warnings = _warned(self.form, found.warnings, request.accept)
+        self.warnings = _field_warnings(self.form, found.warnings, request.accept)
         self.problems = frozenset(problem.code for problem in found.problems)
         self.form.add_problems(found.problems)
         if found.plan is None or self.form.errors:
             return
         self.plan = found.plan
         self.phases = plan_phases(found.plan)
-        self.seen = written_down(found.plan)
-        self.answers = answers_of(request)
+        self.seen = serialize_plan(found.plan)
+        self.answers = request_digest(request)
 
     @property
     def is_unaccepted(self) -> bool:
@@ -153,19 +155,19 @@ class Judged:
         return False
 
 
-def answers_of(request: ClusterRequest) -> str:
+def request_digest(request: ClusterRequest) -> str:
     """A short mark of all that was filled in, but for the accepted warnings."""
     plain = replace(request, accept=()).as_json()
     canonical = json.dumps(plain, sort_keys=True, default=str)
     return hashlib.sha256(canonical.encode()).hexdigest()[:16]
 
 
-def _warned(
+def _field_warnings(
     form: PlanForm, problems: Iterable[Problem], accepted: Sequence[str]
-) -> tuple[Warned, ...]:
+) -> tuple[FieldWarning, ...]:
     by_code = {problem.code: problem for problem in problems}
     return tuple(
-        Warned(
+        FieldWarning(
             field=form.field_of(problem),
             code=problem.code,
             text=translate(problem.text),
@@ -185,7 +187,7 @@ class Difference:
     is_now: str
 
 
-def written_down(plan: PlanPreview) -> str:
+def serialize_plan(plan: PlanPreview) -> str:
     """A plan's members, for a hidden field: what the person saw."""
     return json.dumps(
         [
@@ -201,18 +203,20 @@ def written_down(plan: PlanPreview) -> str:
     )
 
 
-def differences(seen: str, now: PlanPreview) -> tuple[Difference, ...]:
+def plan_differences(seen: str, now: PlanPreview) -> tuple[Difference, ...]:
     """Compare what came back from the hidden field with what would be made now."""
-    old = _by_member(_read(seen))
-    new = _by_member(json.loads(written_down(now)))
+    old = _by_member(_parse_shown_plan(seen))
+    new = _by_member(json.loads(serialize_plan(now)))
     return tuple(
         difference
         for member in dict.fromkeys([*old, *new])
-        for difference in _of_member(member, old.get(member, {}), new.get(member, {}))
+        for difference in _member_differences(
+            member, old.get(member, {}), new.get(member, {})
+        )
     )
 
 
-def _of_member(
+def _member_differences(
     member: str, old: Mapping[str, Any], new: Mapping[str, Any]
 ) -> Iterator[Difference]:
     for name, what in _COLUMNS.items():
@@ -221,9 +225,9 @@ def _of_member(
             yield Difference(member, str(what), was, is_now)
 
 
-def _read(seen: str) -> list[Any]:
+def _parse_shown_plan(seen: str) -> list[Any]:
     try:
-        lines = json.loads(seen[:_MOST_SEEN])
+        lines = json.loads(seen[:_MAX_SHOWN_PLAN_LENGTH])
     except ValueError:
         return []
     return lines if isinstance(lines, list) else []

@@ -10,7 +10,7 @@ _COOKIE = "theme"
 _YEAR = 365 * 24 * 3600
 
 
-def theme_of(request: HttpRequest) -> str:
+def get_theme(request: HttpRequest) -> str:
     asked = request.COOKIES.get(_COOKIE, "")
     return asked if asked in THEMES else THEMES[0]
 

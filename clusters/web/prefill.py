@@ -10,29 +10,31 @@ from django.http import QueryDict
 from django.urls import reverse
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.act import Offer
+from clusters.core.act import ActionKind
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.request import ClusterRequest
 from clusters.core.request_fields import CLUSTER_FIELDS, FieldKind
 from clusters.core.revisions import CANNOT_RAISE
 from clusters.core.writes import WRITES_BLOCKED
 from clusters.models import Operation
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.queries import OperationProgress, cluster_page, store_list
 from clusters.web.meeting_fields import PREFIX
-from clusters.web.option_form import as_lines
+from clusters.web.option_form import format_field_value
 from clusters.web.restore_links import keep_revision_url
-from clusters.web.words import Words
+from clusters.web.words import LazyText
 
 # These are sent once for each value.
-_SEVERAL = ("hosts", "accept")
+_MULTI_VALUE_FIELDS = ("hosts", "accept")
 
 
-def answers_of_operation(operation_id: str) -> QueryDict:
+def form_data_from_operation(operation_id: str) -> QueryDict:
     """What was asked; nothing when there is no such create."""
     data = QueryDict(mutable=True)
     try:
-        wanted = Operation.objects.filter(pk=UUID(operation_id), kind=Kind.CREATE)
+        wanted = Operation.objects.filter(
+            pk=UUID(operation_id), kind=OperationKind.CREATE
+        )
     except ValueError:
         return data
     found = wanted.first()
@@ -44,17 +46,17 @@ def answers_of_operation(operation_id: str) -> QueryDict:
 def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
     for name, row in CLUSTER_FIELDS.items():
         value = getattr(request, name)
-        if name not in _SEVERAL:
-            _say(data, name, _written(row.kind, value))
+        if name not in _MULTI_VALUE_FIELDS:
+            _set_value(data, name, _field_value(row.kind, value))
         elif value:
             data.setlist(name, list(value))
     for option, value in request.options.items():
-        _say(data, f"options.{option}", value)
+        _set_value(data, f"options.{option}", value)
     for name, answer in request.as_json()["discovery"].items():
-        _say(data, f"{PREFIX}{name}", _joined(answer))
+        _set_value(data, f"{PREFIX}{name}", _joined(answer))
 
 
-def _written(kind: FieldKind, value: Any) -> Any:
+def _field_value(kind: FieldKind, value: Any) -> Any:
     """As its field takes it."""
     match kind:
         case FieldKind.ALIASES:
@@ -63,14 +65,14 @@ def _written(kind: FieldKind, value: Any) -> Any:
             )
             return ", ".join(f"{member}={name}" for member, name in pairs)
         case FieldKind.LABELS:
-            return as_lines(value)
+            return format_field_value(value)
         case FieldKind.FLAG:
             return "on" if value else ""
         case _:
             return _joined(value)
 
 
-def _say(data: QueryDict, name: str, value: Any) -> None:
+def _set_value(data: QueryDict, name: str, value: Any) -> None:
     if value is True or value is False:
         data[name] = str(value).lower()
     elif value:
@@ -85,29 +87,29 @@ def _joined(value: Any) -> Any:
 class Link:
     """A way out: what it leads to, and where that is."""
 
-    words: Words
+    words: LazyText
     address: str
 
 
-def ways_out(operation: OperationProgress) -> tuple[Link, ...]:
+def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
     """What can be done about a failed operation, other than a retry."""
     if operation.code == WRITES_BLOCKED and operation.cluster_exists:
-        return tuple(_to_more_space(operation.cluster))
+        return tuple(_space_links(operation.cluster))
     if operation.code == CANNOT_RAISE and operation.can_retry:
         words = _("Continue without raising the revision…")
         return (Link(words=words, address=keep_revision_url(operation)),)
-    if operation.kind != Kind.CREATE or not operation.can_retry:
+    if operation.kind != OperationKind.CREATE or not operation.can_retry:
         return ()
-    return (*_to_stores(operation), _form_again(operation))
+    return (*_store_links(operation), _edit_link(operation))
 
 
-def _to_more_space(name: str) -> Iterator[Link]:
+def _space_links(name: str) -> Iterator[Link]:
     """While the database is still full."""
     act = cluster_page(name).next_act
-    if act is None or act.offer not in {Offer.FREE_SPACE, Offer.RAISE_QUOTA}:
+    if act is None or act.offer not in {ActionKind.FREE_SPACE, ActionKind.RAISE_QUOTA}:
         return
     options = reverse("cluster_options", args=[name])
-    if act.offer == Offer.RAISE_QUOTA:
+    if act.offer == ActionKind.RAISE_QUOTA:
         options += f"?options.quota_backend_bytes={act.quota}"
     else:
         address = reverse("cluster_free_space", args=[name])
@@ -115,15 +117,15 @@ def _to_more_space(name: str) -> Iterator[Link]:
     yield Link(words=_("Raise quota…"), address=options)
 
 
-def _form_again(operation: OperationProgress) -> Link:
+def _edit_link(operation: OperationProgress) -> Link:
     request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
     address = f"{reverse('cluster_create')}?{urlencode({'from': operation.id})}"
     if request.get("serves"):
-        address = f"{reverse('store_new')}?{urlencode(_of_store(request))}"
+        address = f"{reverse('store_new')}?{urlencode(_store_form_values(request))}"
     return Link(words=_("Edit and try again"), address=address)
 
 
-def _of_store(request: Mapping[str, Any]) -> dict[str, str]:
+def _store_form_values(request: Mapping[str, Any]) -> dict[str, str]:
     known = ("name", "version", "network", "volume", "image")
     answers = {name: request.get(name, "") for name in known}
     answers["protocol"] = request["serves"]
@@ -131,16 +133,16 @@ def _of_store(request: Mapping[str, Any]) -> dict[str, str]:
     return {name: value for name, value in answers.items() if value}
 
 
-def _to_stores(operation: OperationProgress) -> Iterator[Link]:
+def _store_links(operation: OperationProgress) -> Iterator[Link]:
     """By the remedy of the failure, or by what it was about."""
     remedy = operation.remedy
     if remedy == Remedy.MAKE_STORE or operation.code.startswith("service_"):
         yield Link(words=_("Create a discovery store"), address=reverse("store_new"))
     elif remedy == Remedy.OPEN_STORE or operation.code.startswith("store_"):
-        yield Link(words=_("Open the store"), address=_store(operation))
+        yield Link(words=_("Open the store"), address=_store_url(operation))
 
 
-def _store(operation: OperationProgress) -> str:
+def _store_url(operation: OperationProgress) -> str:
     known = {store.name for store in store_list()}
     targets = (step.target for step in operation.steps if step.target in known)
     name = next(targets, "")

@@ -11,25 +11,25 @@ from clusters.core.spec import BootstrapMode
 from clusters.queries import CheckView, PlanPreview
 from clusters.queries.offers import default_host
 from clusters.web.forms import PRESELECTED, ClusterForm
-from clusters.web.meeting import Meeting, meeting_of
-from clusters.web.parameters import clean, whole_number, words
-from clusters.web.plan_form import Blocker, Judged
-from clusters.web.prefill import answers_of_operation
-from clusters.web.settings_line import cluster_settings
-from clusters.web.versions import Offers, offers_of
+from clusters.web.meeting import DiscoverySection, build_discovery_section
+from clusters.web.parameters import clean_text, parse_number, text_param
+from clusters.web.plan_form import BaseProposal, Blocker
+from clusters.web.prefill import form_data_from_operation
+from clusters.web.settings_line import summarize_cluster_settings
+from clusters.web.versions import VersionChoices, build_version_choices
 
 DEFAULT_SIZE = 3
-_LONGEST = 40
+_MAX_LENGTH = 40
 
 
 @dataclass(kw_only=True, slots=True)
-class Proposal(Judged):
+class Proposal(BaseProposal):
     """The create form and everything that is shown with it."""
 
     form: ClusterForm
     chosen: tuple[str, ...]
-    versions: Offers
-    meeting: Meeting
+    versions: VersionChoices
+    meeting: DiscoverySection
 
     @property
     def is_store_missing(self) -> bool:
@@ -39,7 +39,7 @@ class Proposal(Judged):
     @property
     def size(self) -> int:
         """The size that is chosen; 0 when none is."""
-        return whole_number(self.form.data.get("size", ""))
+        return parse_number(self.form.data.get("size", ""))
 
     @property
     def lost_version(self) -> str:
@@ -53,14 +53,14 @@ class Proposal(Judged):
         return self._lost("discovery.store", {"", *self.meeting.store_names})
 
     def _lost(self, field: str, known: set[str]) -> str:
-        asked = clean(self.form.data.get(field, ""), _LONGEST)
+        asked = clean_text(self.form.data.get(field, ""), _MAX_LENGTH)
         return "" if asked in known else asked
 
     @property
     def settings(self) -> tuple[str, ...]:
         """What is chosen in the part of the form that is closed."""
         version = self.plan.version if self.plan else self.versions.default
-        return cluster_settings(self.form, version)
+        return summarize_cluster_settings(self.form, version)
 
     @property
     def waiting(self) -> Blocker | None:
@@ -69,12 +69,12 @@ class Proposal(Judged):
         return Blocker("store-choice", gettext("Waiting for the discovery store"))
 
 
-def first_answers(given: QueryDict) -> QueryDict:
+def initial_form_data(given: QueryDict) -> QueryDict:
     """What the form says before anybody touched it: a name, three members, a host.
 
     A link may bring answers with it.
     """
-    data = answers_of_operation(given.get("from", ""))
+    data = form_data_from_operation(given.get("from", ""))
     # A form that is shown again has no entry for a field that the user has cleared.
     is_resumed = bool(data) or "making" in given
     if not is_resumed and not any(name in given for name in PRESELECTED):
@@ -90,9 +90,9 @@ def first_answers(given: QueryDict) -> QueryDict:
     return data
 
 
-def judge(data: QueryDict) -> Proposal:
+def evaluate_form(data: QueryDict) -> Proposal:
     """Ask the desk what it would make of the answers."""
-    around = queries.surroundings()
+    around = queries.load_environment()
     chosen = tuple(data.getlist("hosts"))
     form = ClusterForm(data)
     form.is_valid()
@@ -102,19 +102,19 @@ def judge(data: QueryDict) -> Proposal:
         form=form,
         hosts=around.hosts,
         chosen=chosen,
-        versions=offers_of(places, request),
-        meeting=meeting_of(request, data, places),
+        versions=build_version_choices(places, request),
+        meeting=build_discovery_section(request, data, places),
     )
     proposal.evaluate(request, around)
-    proposal.check = _check_of(proposal.plan, words(data, "check"))
+    proposal.check = _find_check(proposal.plan, text_param(data, "check"))
     return proposal
 
 
-def _check_of(plan: PlanPreview | None, check_id: str) -> CheckView | None:
+def _find_check(plan: PlanPreview | None, check_id: str) -> CheckView | None:
     """The check that came with the answers, when it was made for this plan."""
     if plan is None or not check_id:
         return None
     try:
-        return queries.check_of_plan(UUID(check_id), plan.fingerprint)
+        return queries.check_for_plan(UUID(check_id), plan.fingerprint)
     except ValueError:
         return None

@@ -7,33 +7,33 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.texts import translate
-from clusters.web.answers import asker, page, status_of
-from clusters.web.restoring import choices, raises_revision, refusal
+from clusters.web.answers import error_status, get_actor, handle_panel_errors
+from clusters.web.restoring import choices_context, form_error_context, raises_revision
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def recover(request: HttpRequest, name: str) -> HttpResponse:
     """What is left, what comes of it, and one button; afterwards, what came of it."""
-    authorise(asker(request))
+    authorize(get_actor(request))
     if request.method == "POST":
-        return _asked(request, name)
-    found, report = queries.recovery(name), queries.recovery_report(name)
+        return _handle_submit(request, name)
+    found, report = queries.preview_recovery(name), queries.recovery_report(name)
     if report is not None and found.has_quorum:
         context = {"report": report, "name": name}
         return render(request, "snapshots/recovered.html", context)
-    return _form(request, found)
+    return _render_form(request, found)
 
 
-def _asked(request: HttpRequest, name: str) -> HttpResponse:
+def _handle_submit(request: HttpRequest, name: str) -> HttpResponse:
     written = request.POST
     hosts, accept = written.getlist("hosts"), written.getlist("accept")
     try:
         operation = actions.recover_cluster(
-            asker(request),
+            get_actor(request),
             name,
             confirm=written.get("confirm", "").strip(),
             accept=accept,
@@ -42,13 +42,13 @@ def _asked(request: HttpRequest, name: str) -> HttpResponse:
             raise_revision=raises_revision(request),
         )
     except (SpecError, ConflictError) as error:
-        told = refusal(error, "confirm", "name", "hosts", "accept")
-        told |= {"hosts": hosts, "status": status_of(error)}
-        return _form(request, queries.recovery(name, hosts), **told)
+        told = form_error_context(error, "confirm", "name", "hosts", "accept")
+        told |= {"hosts": hosts, "status": error_status(error)}
+        return _render_form(request, queries.preview_recovery(name, hosts), **told)
     return redirect("operation", operation_id=operation.pk)
 
 
-def _form(
+def _render_form(
     request: HttpRequest,
     found: queries.RecoveryView,
     *,
@@ -64,6 +64,6 @@ def _form(
         "name": found.cluster,
         "recovery": found,
         "notes": beside | (notes or {}),
-        **choices(request, (p for p in found.problems if p not in hosts)),
+        **choices_context(request, (p for p in found.problems if p not in hosts)),
     }
     return render(request, "snapshots/recover.html", context, status=status)

@@ -3,14 +3,14 @@
 from django.urls import reverse
 
 from clusters.models import Operation, Snapshot
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.queries import OperationProgress
 
 
 def keep_revision_url(operation: OperationProgress) -> str:
     """The operation's confirmation page, with "Raise the revision" cleared."""
     request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
-    if operation.kind == Kind.RECOVER:
+    if operation.kind == OperationKind.RECOVER:
         page = reverse("cluster_recover", args=[operation.cluster])
     elif request.get("undo"):
         page = reverse("undo_restore", args=[operation.cluster])

@@ -9,35 +9,44 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import ConflictError, Problem, SpecError
-from clusters.queries.restoring import away_problems, cluster_of, in_place_problems
-from clusters.queries.snapshots import kept_snapshot
+from clusters.queries.restoring import (
+    in_place_problems,
+    snapshot_cluster,
+    unreachable_host_problems,
+)
+from clusters.queries.snapshots import get_snapshot
 from clusters.queries.texts import translate
 from clusters.queries.undo import undo_problems
 from clusters.web import restoring_new
-from clusters.web.answers import asker, page, status_of, told
+from clusters.web.answers import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
 
 
 @require_POST
-@page
-def prove(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
-    operation = actions.prove_snapshot(asker(request), snapshot_id)
+@handle_panel_errors
+def verify(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
+    operation = actions.verify_snapshot(get_actor(request), snapshot_id)
     return redirect("operation", operation_id=operation.pk)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Two ways, each with its own form: beside the old cluster, or in its place."""
-    authorise(asker(request))
+    authorize(get_actor(request))
     if request.method != "POST":
-        return _form(request, snapshot_id)
+        return _render_form(request, snapshot_id)
     written = request.POST
     try:
         if written.get("way") == "in_place":
             operation = actions.restore_in_place(
-                asker(request),
+                get_actor(request),
                 snapshot_id,
                 confirm=written.get("confirm", "").strip(),
                 raise_revision=written.get("raise_revision") == "on",
@@ -46,21 +55,21 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
         else:
             operation = restoring_new.submit(request, snapshot_id)
     except (SpecError, ConflictError) as error:
-        return _form(request, snapshot_id, error)
+        return _render_form(request, snapshot_id, error)
     return redirect("operation", operation_id=operation.pk)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def undo(request: HttpRequest, name: str) -> HttpResponse:
     """Say what is returned to, and let it be confirmed."""
-    authorise(asker(request))
+    authorize(get_actor(request))
     context: dict[str, Any] = {}
     status = 200
     if request.method == "POST":
         try:
             operation = actions.undo_restore(
-                asker(request),
+                get_actor(request),
                 name,
                 confirm=request.POST.get("confirm", "").strip(),
                 raise_revision=raises_revision(request),
@@ -68,19 +77,19 @@ def undo(request: HttpRequest, name: str) -> HttpResponse:
                 shown=request.POST.get("shown", ""),
             )
         except (SpecError, ConflictError) as error:
-            context |= refusal(error, "confirm", "accept", "snapshot")
-            status = status_of(error)
+            context |= form_error_context(error, "confirm", "accept", "snapshot")
+            status = error_status(error)
         else:
             return redirect("operation", operation_id=operation.pk)
     context |= {
         "name": name,
-        "earlier": queries.earlier_data(name),
-        **choices(request, undo_problems(name)),
+        "earlier": queries.pre_restore_view(name),
+        **choices_context(request, undo_problems(name)),
     }
     return render(request, "snapshots/undo.html", context, status=status)
 
 
-def _form(
+def _render_form(
     request: HttpRequest,
     snapshot_id: UUID,
     error: SpecError | ConflictError | None = None,
@@ -88,24 +97,26 @@ def _form(
     snapshot = queries.snapshot_row(snapshot_id)
     written = request.POST
     is_in_place = written.get("way") == "in_place"
-    shown = ("accept", "snapshot") if is_in_place else restoring_new.fields(request)
+    shown = (
+        ("accept", "snapshot") if is_in_place else restoring_new.handled_fields(request)
+    )
     context = {
         "snapshot": snapshot,
         "new": restoring_new.form_context(request, snapshot, error),
-        "in_place": choices(request, _in_place_problems(snapshot)),
+        "in_place": choices_context(request, _in_place_problems(snapshot)),
         "accepted": written.getlist("accept"),
-        **(refusal(error, "confirm", *shown) if error else {}),
+        **(form_error_context(error, "confirm", *shown) if error else {}),
     }
-    status = status_of(error) if error else 200
+    status = error_status(error) if error else 200
     return render(request, "snapshots/restore.html", context, status=status)
 
 
 def _in_place_problems(snapshot: queries.SnapshotRow) -> tuple[Problem, ...]:
     if not snapshot.is_there:
         return ()
-    row = kept_snapshot(snapshot.id)
-    cluster = cluster_of(row)
-    return *in_place_problems(cluster, row), *away_problems(cluster)
+    row = get_snapshot(snapshot.id)
+    cluster = snapshot_cluster(row)
+    return *in_place_problems(cluster, row), *unreachable_host_problems(cluster)
 
 
 def raises_revision(request: HttpRequest) -> bool:
@@ -115,7 +126,9 @@ def raises_revision(request: HttpRequest) -> bool:
     return "revision_shown" not in request.POST or "raise_revision" in request.POST
 
 
-def choices(request: HttpRequest, problems: Iterable[Problem]) -> dict[str, Any]:
+def choices_context(
+    request: HttpRequest, problems: Iterable[Problem]
+) -> dict[str, Any]:
     """The context of `snapshots/_restore_options.html`."""
     found = tuple(problems)
     return {
@@ -126,10 +139,12 @@ def choices(request: HttpRequest, problems: Iterable[Problem]) -> dict[str, Any]
     }
 
 
-def refusal(error: SpecError | ConflictError, *fields: str) -> dict[str, Any]:
+def form_error_context(
+    error: SpecError | ConflictError, *fields: str
+) -> dict[str, Any]:
     """What is wrong with a field stands beside it; all else above the forms."""
     if isinstance(error, ConflictError):
-        return {"conflict": told(error)}
+        return {"conflict": error_context(error)}
     notes = {problem.field: translate(problem.text) for problem in error.problems}
     return {
         "notes": notes,

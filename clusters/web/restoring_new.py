@@ -18,14 +18,14 @@ from clusters.forms import request_fields
 from clusters.models import Operation
 from clusters.queries.restoring_new import default_request
 from clusters.queries.texts import translate
-from clusters.web.answers import asker
-from clusters.web.option_form import PREFIX, WithOptions
+from clusters.web.answers import get_actor
+from clusters.web.option_form import PREFIX, BaseOptionsForm
 
 _PORTS = ("client_ports", "peer_ports")
 _FIELDS = ("name", "version", "size", *_PORTS)
 
 
-class RestoreForm(WithOptions):
+class RestoreForm(BaseOptionsForm):
     """The name and settings of the new cluster."""
 
     def __init__(self, values: Mapping[str, Any]) -> None:
@@ -51,7 +51,7 @@ class RestoreForm(WithOptions):
         return any(name.startswith(PREFIX) for name in self.errors)
 
 
-def fields(request: HttpRequest) -> tuple[str, ...]:
+def handled_fields(request: HttpRequest) -> tuple[str, ...]:
     """The fields whose problems this form shows itself, if it was the one sent."""
     return (*_FIELDS, *(PREFIX + n for n in OPTIONS)) if _was_sent(request) else ()
 
@@ -62,7 +62,7 @@ def submit(request: HttpRequest, snapshot_id: UUID) -> Operation:
         text = say("Correct the marked fields.")
         raise SpecError([Problem(field="", code="invalid", text=text)])
     return actions.restore_as_new(
-        asker(request),
+        get_actor(request),
         snapshot_id,
         form.cleaned_data["name"],
         accept=request.POST.getlist("accept"),

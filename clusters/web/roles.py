@@ -3,7 +3,7 @@
 from django.http import HttpRequest
 from django.utils.functional import SimpleLazyObject
 
-from clusters.models.roles import only_looks
+from clusters.models.roles import is_viewer
 
 
 def role(request: HttpRequest) -> dict[str, object]:
@@ -12,5 +12,5 @@ def role(request: HttpRequest) -> dict[str, object]:
     The database is asked when a template asks, so other pages pay nothing.
     """
     user = getattr(request, "user", None)
-    looks = SimpleLazyObject(lambda: user is not None and only_looks(user))
+    looks = SimpleLazyObject(lambda: user is not None and is_viewer(user))
     return {"is_viewer": looks}

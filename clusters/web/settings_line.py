@@ -8,11 +8,11 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.retention import auto_compacts
 from clusters.core.spec import BootstrapMode
 from clusters.web.forms import PRESELECTED, ClusterForm
-from clusters.web.meeting_fields import mode_of
+from clusters.web.meeting_fields import parse_mode
 from clusters.web.store_forms import StoreForm
-from clusters.web.words import Words
+from clusters.web.words import LazyText
 
-_MODES: Mapping[str, Words] = {
+_MODES: Mapping[str, LazyText] = {
     BootstrapMode.STATIC: _("static member list"),
     BootstrapMode.DISCOVERY_V2: _("v2 discovery store"),
     BootstrapMode.DISCOVERY_PUBLIC: _("public discovery service"),
@@ -20,14 +20,14 @@ _MODES: Mapping[str, Words] = {
     BootstrapMode.DNS_SRV: _("DNS discovery"),
 }
 # These have words of their own.
-_SHOWN = frozenset({"version", "other_version", "client_ports", "client_port"})
+_NAMED_FIELDS = frozenset({"version", "other_version", "client_ports", "client_port"})
 
 
-def cluster_settings(form: ClusterForm, version: str) -> tuple[str, ...]:
+def summarize_cluster_settings(form: ClusterForm, version: str) -> tuple[str, ...]:
     """`version` is the one that would be created."""
-    mode = mode_of(form.data.get("bootstrap", ""))
+    mode = parse_mode(form.data.get("bootstrap", ""))
     others = (n for n in form.changed_settings if not n.startswith("discovery."))
-    parts = _joined(
+    parts = _summary_parts(
         form.data.get("other_version") or form.data.get("version") or version,
         str(_MODES[mode]),
         form.data.get("client_ports", ""),
@@ -44,9 +44,9 @@ def _compaction(form: ClusterForm) -> str:
     return gettext("auto-compaction: {retention}").replace("{retention}", retention)
 
 
-def store_settings(form: StoreForm, version: str) -> tuple[str, ...]:
+def summarize_store_settings(form: StoreForm, version: str) -> tuple[str, ...]:
     """The same for a discovery store that the panel runs."""
-    return _joined(
+    return _summary_parts(
         form.data.get("version") or version,
         "",
         form.data.get("client_port", ""),
@@ -54,10 +54,10 @@ def store_settings(form: StoreForm, version: str) -> tuple[str, ...]:
     )
 
 
-def _joined(
+def _summary_parts(
     version: str, mode: str, ports: str, others: Iterable[str]
 ) -> tuple[str, ...]:
-    count = len([name for name in others if name not in _SHOWN])
+    count = len([name for name in others if name not in _NAMED_FIELDS])
     more = ngettext("{count} more setting", "{count} more settings", count)
     parts = (
         f"etcd {version[:40]}" if version else "",

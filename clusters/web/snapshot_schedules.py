@@ -10,35 +10,35 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import SpecError
 from clusters.core.quantities import HOUR, parse_duration, parse_integer
 from clusters.queries.texts import translate
-from clusters.web.answers import asker, page, status_of
+from clusters.web.answers import error_status, get_actor, handle_panel_errors
 
 _HOURS = (1, 2, 3, 6, 12, 24)
-_UNREADABLE = -1
-_KEPT = ("hourly", "daily", "weekly")
+_INVALID = -1
+_RETENTION_FIELDS = ("hourly", "daily", "weekly")
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def schedule(request: HttpRequest, name: str) -> HttpResponse:
     """The form; what a new rule would delete is shown before it does."""
-    authorise(asker(request))
+    authorize(get_actor(request))
     if request.method != "POST":
         found = queries.snapshot_schedule(name)
-        first = found if found.hours else queries.change_of_schedule(name, {})
-        return _form(request, name, first)
+        first = found if found.hours else queries.preview_schedule(name, {})
+        return _render_form(request, name, first)
     changes = _changes(request)
-    found = queries.change_of_schedule(name, changes)
+    found = queries.preview_schedule(name, changes)
     # Who changed the form once more has not seen what would go now.
-    is_seen = request.POST.get("seen") == _mark(found)
+    is_seen = request.POST.get("seen") == _deletion_digest(found)
     accept = ("snapshots_go",) if is_seen else ()
     try:
-        actions.change_schedule(asker(request), name, changes, accept=accept)
+        actions.change_schedule(get_actor(request), name, changes, accept=accept)
     except SpecError as error:
-        return _form(request, name, found, status=status_of(error))
+        return _render_form(request, name, found, status=error_status(error))
     said = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
     messages.success(request, said)
     return redirect("cluster_backups", name=name)
@@ -49,20 +49,20 @@ def _changes(request: HttpRequest) -> dict[str, int | None]:
     hours = request.POST.get("hours", "")
     changes: dict[str, int | None] = {"hours": None}
     if (count := parse_duration(hours or "0", HOUR)) != 0:
-        changes["hours"] = count or _UNREADABLE
-    for name in request.POST.keys() & _KEPT:
+        changes["hours"] = count or _INVALID
+    for name in request.POST.keys() & _RETENTION_FIELDS:
         count = parse_integer(request.POST.get(name, ""))
-        changes[name] = _UNREADABLE if count is None else count
+        changes[name] = _INVALID if count is None else count
     return changes
 
 
-def _mark(found: queries.ScheduleView) -> str:
+def _deletion_digest(found: queries.ScheduleView) -> str:
     """Stands for the snapshots that would be deleted."""
     going = ",".join(row.id for row in found.going)
     return hashlib.sha256(going.encode()).hexdigest()[:16] if going else ""
 
 
-def _form(
+def _render_form(
     request: HttpRequest, name: str, found: queries.ScheduleView, status: int = 200
 ) -> HttpResponse:
     wrong = {
@@ -77,9 +77,9 @@ def _form(
         "hours": sorted({*_HOURS, found.hours or _HOURS[0]}),
         "kept": [
             (n, labels[n], request.POST.get(n, getattr(found, n)), wrong.get(n))
-            for n in _KEPT
+            for n in _RETENTION_FIELDS
         ],
-        "seen": _mark(found),
+        "seen": _deletion_digest(found),
         "wrong": wrong.get("hours"),
     }
     return render(request, "snapshots/schedule.html", context, status=status)

@@ -14,19 +14,19 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import NotFoundError
 from clusters.queries.snapshot_places import deletion_warnings
-from clusters.queries.snapshots import failed_test
+from clusters.queries.snapshots import verification_failure
 from clusters.queries.texts import translate
-from clusters.web.answers import asker, is_part, page
-from clusters.web.parameters import words
+from clusters.web.answers import get_actor, handle_panel_errors, is_partial_request
+from clusters.web.parameters import text_param
 
 # On a cluster's Backups tab.
-_NEWEST = 10
+_CARD_LIMIT = 10
 
 
-def card(name: str, limit: int = _NEWEST) -> dict[str, Any]:
+def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
     """Return the template context of a cluster's newest snapshots and schedule."""
     cluster = queries.cluster_uuid(name)
     rows, _more = queries.snapshot_list(cluster_uuid=cluster, limit=limit)
@@ -34,17 +34,17 @@ def card(name: str, limit: int = _NEWEST) -> dict[str, Any]:
         "snapshots": rows,
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
-        "failed_test": failed_test(cluster),
-        "verified": queries.last_proof(cluster),
+        "failed_test": verification_failure(cluster),
+        "verified": queries.last_verification(cluster),
         "is_on_one_machine": queries.is_on_one_machine(name),
     }
 
 
 @require_safe
-@page
+@handle_panel_errors
 def snapshot_list(request: HttpRequest) -> HttpResponse:
     """All of them, also of deleted clusters, newest first."""
-    name, before = words(request.GET, "cluster"), _before(request)
+    name, before = text_param(request.GET, "cluster"), _cursor(request)
     rows, more = queries.snapshot_list(cluster=name, before=before)
     context = {
         "snapshots": rows,
@@ -52,41 +52,43 @@ def snapshot_list(request: HttpRequest) -> HttpResponse:
         "before": before,
         "cluster_name": name,
         "total": queries.snapshot_total(cluster=name),
-        "failing": [p for p in queries.place_list() if p.usable is False],
+        "failing": [p for p in queries.destination_list() if p.usable is False],
     }
-    template = "snapshots/_live.html" if is_part(request) else "snapshots/list.html"
+    template = (
+        "snapshots/_live.html" if is_partial_request(request) else "snapshots/list.html"
+    )
     return render(request, template, context)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def take(request: HttpRequest, name: str) -> HttpResponse:
-    operation = actions.take_snapshot(asker(request), name)
+    operation = actions.take_snapshot(get_actor(request), name)
     return redirect("operation", operation_id=operation.pk)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def pin(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Keep it whatever the rule of its cluster says, or no longer."""
     pinned = request.POST.get("pinned") == "on"
-    row = actions.pin_snapshot(asker(request), snapshot_id, pinned=pinned)
+    row = actions.pin_snapshot(get_actor(request), snapshot_id, pinned=pinned)
     if request.POST.get("at") == "cluster":
         return redirect("cluster_backups", name=row.cluster_name)
     return redirect("snapshots")
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     """Show what will be gone, and let it be confirmed."""
     if request.method == "POST":
         accept = request.POST.getlist("accept")
-        row = actions.delete_snapshot(asker(request), snapshot_id, accept=accept)
+        row = actions.delete_snapshot(get_actor(request), snapshot_id, accept=accept)
         said = _("Deleted a snapshot of {name}.")
         messages.success(request, said.replace("{name}", row.cluster_name))
         return redirect("snapshots")
-    authorise(asker(request))
+    authorize(get_actor(request))
     found = queries.snapshot_row(snapshot_id)
     rows, _more = queries.snapshot_list(cluster_uuid=found.cluster_uuid, limit=2)
     warnings = {w.code: translate(w.text) for w in deletion_warnings(snapshot_id)}
@@ -94,7 +96,7 @@ def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     return render(request, "snapshots/delete.html", context)
 
 
-def _before(request: HttpRequest) -> str:
+def _cursor(request: HttpRequest) -> str:
     """The snapshot after which a page begins, when there is such a one."""
     try:
         return queries.snapshot_row(UUID(request.GET.get("before", ""))).id

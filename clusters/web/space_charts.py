@@ -9,12 +9,12 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.space import DAY, MONTH, Resolution
-from clusters.queries import DatabaseSpace, SizeThen
+from clusters.queries import DatabaseSpace, SizeSample
 
 WIDTH, HEIGHT = 300, 80
 # A little room above the highest point; the quota is the top once that is near.
-_ROOM = 1.15
-_NEAR = 0.4
+_HEADROOM = 1.15
+_QUOTA_THRESHOLD = 0.4
 # Where this many samples are missing, nobody looked: the line stops there.
 _GAP = 3
 
@@ -37,24 +37,24 @@ class Chart:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Bar:
+class UsageBar:
     """How much of the quota the database takes, as widths."""
 
     size: str
     in_use: str
 
 
-def bar(space: DatabaseSpace) -> Bar | None:
+def build_usage_bar(space: DatabaseSpace) -> UsageBar | None:
     """None where there is no limit, or nothing is known now."""
     if not space.quota or space.size is None or space.in_use is None:
         return None
     size, in_use = (
         f"{min(part / space.quota, 1):.1%}" for part in (space.size, space.in_use)
     )
-    return Bar(size=size, in_use=in_use)
+    return UsageBar(size=size, in_use=in_use)
 
 
-def charts(space: DatabaseSpace) -> tuple[Chart, ...]:
+def build_charts(space: DatabaseSpace) -> tuple[Chart, ...]:
     """Of a day and of a month, as soon as there is something to compare."""
     now = timezone.now()
     whole = (
@@ -62,40 +62,42 @@ def charts(space: DatabaseSpace) -> tuple[Chart, ...]:
         (_("Last 30 days"), _("30 d ago"), MONTH, space.month),
     )
     return tuple(
-        _chart(title, begins, _until(now, space, samples), resolution, space.quota)
+        _chart(
+            title, begins, _with_current(now, space, samples), resolution, space.quota
+        )
         for title, begins, resolution, samples in whole
         if len(samples) > 1
     )
 
 
-def _until(
-    now: datetime, space: DatabaseSpace, samples: Sequence[SizeThen]
-) -> Sequence[SizeThen]:
+def _with_current(
+    now: datetime, space: DatabaseSpace, samples: Sequence[SizeSample]
+) -> Sequence[SizeSample]:
     """With what is true now: space that was just freed shows at once."""
     if space.size is None or space.in_use is None:
         return samples
-    return (*samples, SizeThen(now, space.size, space.in_use))
+    return (*samples, SizeSample(now, space.size, space.in_use))
 
 
 def _chart(
     title: str | Promise,
     begins: str | Promise,
-    samples: Sequence[SizeThen],
+    samples: Sequence[SizeSample],
     resolution: Resolution,
     quota: int | None,
 ) -> Chart:
     sizes = [sample.size for sample in samples]
     most = max(sizes)
-    is_quota = quota is not None and quota * _NEAR <= most <= quota
-    top = quota if quota and is_quota else int(most * _ROOM) or 1
+    is_quota = quota is not None and quota * _QUOTA_THRESHOLD <= most <= quota
+    top = quota if quota and is_quota else int(most * _HEADROOM) or 1
     start = timezone.now() - timedelta(seconds=resolution.kept)
-    runs = list(_runs(samples, timedelta(seconds=_GAP * resolution.every)))
+    runs = list(_split_at_gaps(samples, timedelta(seconds=_GAP * resolution.every)))
 
-    def x(sample: SizeThen) -> float:
+    def x(sample: SizeSample) -> float:
         share = (sample.at - start).total_seconds() / resolution.kept
         return round(min(max(share, 0), 1) * WIDTH, 1)
 
-    def path(run: Sequence[SizeThen], what: str) -> str:
+    def path(run: Sequence[SizeSample], what: str) -> str:
         points = ((x(s), round(HEIGHT * (1 - getattr(s, what) / top), 1)) for s in run)
         return "M" + " L".join(f"{across} {down}" for across, down in points)
 
@@ -112,7 +114,9 @@ def _chart(
     )
 
 
-def _runs(samples: Sequence[SizeThen], gap: timedelta) -> Iterator[Sequence[SizeThen]]:
+def _split_at_gaps(
+    samples: Sequence[SizeSample], gap: timedelta
+) -> Iterator[Sequence[SizeSample]]:
     """Samples that follow one another."""
     begins = 0
     for number in range(1, len(samples)):

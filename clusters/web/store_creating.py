@@ -8,53 +8,61 @@ from django.shortcuts import redirect, render
 from django.views.decorators.http import require_http_methods, require_POST
 
 from clusters import actions, queries
-from clusters.actions.stores import cluster_request
+from clusters.actions.stores import build_store_cluster_request
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.meeting import StoreProtocol
-from clusters.core.store_rules import external_problems, managed_problems
+from clusters.core.store_rules import external_store_problems, managed_store_problems
 from clusters.queries.names import free_store_name, name_problems
 from clusters.queries.offers import default_host
-from clusters.web.answers import INVALID, asker, page, status_of, told
-from clusters.web.parameters import words
-from clusters.web.plan_form import Judged
-from clusters.web.settings_line import store_settings
+from clusters.web.answers import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
+from clusters.web.parameters import text_param
+from clusters.web.plan_form import BaseProposal
+from clusters.web.settings_line import summarize_store_settings
 from clusters.web.store_forms import MANAGED, StoreForm
-from clusters.web.versions import Offers, offers_of
+from clusters.web.versions import VersionChoices, build_version_choices
 
 
 @dataclass(kw_only=True, slots=True)
-class StoreProposal(Judged):
+class StoreProposal(BaseProposal):
     """The form of a store and everything that is shown with it."""
 
     form: StoreForm
-    versions: Offers
+    versions: VersionChoices
 
     @property
     def settings(self) -> tuple[str, ...]:
         """What is chosen in the part of the form that is closed."""
         version = self.plan.version if self.plan else self.versions.default
-        return store_settings(self.form, version)
+        return summarize_store_settings(self.form, version)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
     """Show the form with its plan, or make the store that it says."""
     if request.method != "POST":
-        return _form(request, _judge(_first_answers(request.GET)))
+        return _render_form(request, _evaluate(_initial_data(request.GET)))
     if request.POST.get("intent") == "plan":
-        return _form(request, _judge(request.POST))
-    return _created(request)
+        return _render_form(request, _evaluate(request.POST))
+    return _handle_create(request)
 
 
 @require_POST
-@page
+@handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
     """What changes beside the form while it is filled in."""
-    return render(request, "stores/_preview.html", {"proposal": _judge(request.POST)})
+    return render(
+        request, "stores/_preview.html", {"proposal": _evaluate(request.POST)}
+    )
 
 
-def _first_answers(given: QueryDict) -> QueryDict:
+def _initial_data(given: QueryDict) -> QueryDict:
     data = given.copy()
     data.setdefault("kind", MANAGED)
     data.setdefault("protocol", StoreProtocol.V2.value)
@@ -63,54 +71,58 @@ def _first_answers(given: QueryDict) -> QueryDict:
     return data
 
 
-def _judge(data: QueryDict) -> StoreProposal:
+def _evaluate(data: QueryDict) -> StoreProposal:
     form = StoreForm(data)
     form.is_valid()
     wanted = form.to_request()
-    around = queries.surroundings()
+    around = queries.load_environment()
     if form.is_external:
-        form.add_problems((*external_problems(wanted), *name_problems(wanted.name)))
-        return StoreProposal(form=form, hosts=around.hosts, versions=Offers())
-    asked = cluster_request(wanted)
+        form.add_problems(
+            (*external_store_problems(wanted), *name_problems(wanted.name))
+        )
+        return StoreProposal(form=form, hosts=around.hosts, versions=VersionChoices())
+    asked = build_store_cluster_request(wanted)
     chosen = [host for host in around.hosts if host.name == wanted.host]
-    problems = tuple(managed_problems(wanted))
+    problems = tuple(managed_store_problems(wanted))
     form.add_problems(problems)
     is_known = wanted.protocol in set(StoreProtocol)
-    versions = offers_of(chosen, asked) if is_known else Offers()
+    versions = build_version_choices(chosen, asked) if is_known else VersionChoices()
     proposal = StoreProposal(form=form, hosts=around.hosts, versions=versions)
     if is_known:
         proposal.evaluate(asked, around)
     return proposal
 
 
-def _created(request: HttpRequest) -> HttpResponse:
+def _handle_create(request: HttpRequest) -> HttpResponse:
     form = StoreForm(request.POST)
     if not form.is_valid():
-        return _form(request, _judge(request.POST), status=INVALID)
+        return _render_form(request, _evaluate(request.POST), status=INVALID)
     wanted = form.to_request()
-    by = asker(request, words(request.POST, "key"))
+    by = get_actor(request, text_param(request.POST, "key"))
     try:
         if form.is_external:
             actions.add_external_store(by, wanted)
             return redirect("store", name=wanted.name)
         operation = actions.create_managed_store(by, wanted)
     except SpecError as error:
-        return _form(request, _judged_again(request.POST, error), status=INVALID)
+        return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
     except (ConflictError, IdempotencyError) as error:
-        proposal, status = _judge(request.POST), status_of(error)
-        return _form(request, proposal, status=status, conflict=told(error))
+        proposal, status = _evaluate(request.POST), error_status(error)
+        return _render_form(
+            request, proposal, status=status, conflict=error_context(error)
+        )
     return redirect("operation", operation_id=operation.pk)
 
 
-def _judged_again(data: QueryDict, error: SpecError) -> StoreProposal:
+def _reevaluate(data: QueryDict, error: SpecError) -> StoreProposal:
     """The problems of now; those of the attempt when they have gone meanwhile."""
-    proposal = _judge(data)
+    proposal = _evaluate(data)
     if not proposal.problem_fields:
         proposal.form.add_problems(error.problems)
     return proposal
 
 
-def _form(
+def _render_form(
     request: HttpRequest,
     proposal: StoreProposal,
     *,

@@ -15,18 +15,18 @@ from clusters.core.request_fields import (
     EXTERNAL_STORE_FIELDS,
     MANAGED_STORE_FIELDS,
     STORE_FIELDS,
-    said,
+    with_field_defaults,
 )
 from clusters.core.spec import LOOPBACK
 from clusters.forms import request_fields
 from clusters.queries.texts import translate
-from clusters.web.fields import Several
+from clusters.web.fields import MultipleValueField
 
 MANAGED, EXTERNAL = "managed", "external"
 
 # A store that the panel runs is a cluster of one member; its problems come by the
 # names that clusters have.
-_OTHER_NAMES = {
+_FIELD_ALIASES = {
     "hosts": "host",
     "client_ports": "client_port",
     "peer_ports": "peer_port",
@@ -47,7 +47,7 @@ class StoreForm(forms.Form):
     def __init__(self, *given: Any, **named: Any) -> None:
         super().__init__(*given, **named)
         self.fields.update(request_fields(STORE_FIELDS | ACCESS_FIELDS))
-        self.fields["accept"] = Several(required=False)
+        self.fields["accept"] = MultipleValueField(required=False)
         # A page that is sent with `key` has asked once: see idempotency.
         self.fields["client_key"] = self.fields.pop("key")
         for name, field in self.fields.items():
@@ -62,9 +62,9 @@ class StoreForm(forms.Form):
         """The request; what could not be read is as if it had been left empty."""
         asked = defaultdict(str, self.cleaned_data)
         if self.is_external:
-            return _external(asked)
+            return _external_request(asked)
         plain = {name: STORE_FIELDS[name] for name in ("name", "protocol")}
-        return StoreRequest(**said(plain | MANAGED_STORE_FIELDS, asked))
+        return StoreRequest(**with_field_defaults(plain | MANAGED_STORE_FIELDS, asked))
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Show each problem beside its field; what has no field stands at the top."""
@@ -75,7 +75,7 @@ class StoreForm(forms.Form):
                 self.add_error(field or None, translate(problem.text))
 
     def field_of(self, problem: Problem) -> str:
-        name = _OTHER_NAMES.get(problem.field, problem.field)
+        name = _FIELD_ALIASES.get(problem.field, problem.field)
         return name if name in self.fields else ""
 
     @property
@@ -102,11 +102,12 @@ class StoreForm(forms.Form):
         return any(self.errors.get(name) or self.data.get(name) for name in names)
 
 
-def _external(asked: Mapping[str, Any]) -> StoreRequest:
+def _external_request(asked: Mapping[str, Any]) -> StoreRequest:
     plain = {name: STORE_FIELDS[name] for name in ("name", "protocol")}
-    access = said(ACCESS_FIELDS, {**asked, "key": asked["client_key"]})
+    access = with_field_defaults(ACCESS_FIELDS, {**asked, "key": asked["client_key"]})
     return StoreRequest(
-        **said(plain | EXTERNAL_STORE_FIELDS, asked), access=StoreAccess(**access)
+        **with_field_defaults(plain | EXTERNAL_STORE_FIELDS, asked),
+        access=StoreAccess(**access),
     )
 
 

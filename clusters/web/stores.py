@@ -14,50 +14,58 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.core.topology import SIZES
 from clusters.queries.stores import visible_store
-from clusters.web.answers import asker, is_part, page, status_of, told
-from clusters.web.parameters import whole_number
+from clusters.web.answers import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+)
+from clusters.web.parameters import parse_number
 from clusters.web.store_forms import RemoveStoreForm
 
 _TOKEN_SIZE = 3
 
 
 @require_safe
-@page
+@handle_panel_errors
 def store_list(request: HttpRequest) -> HttpResponse:
     """Where members can meet; those that can not be used come first, with the cause."""
-    template = "stores/_rows.html" if is_part(request) else "stores/list.html"
+    template = (
+        "stores/_rows.html" if is_partial_request(request) else "stores/list.html"
+    )
     stores = sorted(queries.store_list(), key=lambda store: store.usable is not False)
     return render(request, template, {"stores": stores})
 
 
 @require_safe
-@page
+@handle_panel_errors
 def store(request: HttpRequest, name: str) -> HttpResponse:
     """One store: state, addresses, tokens and who registered."""
-    if is_part(request):
-        return render(request, "stores/_live.html", _shown(request, name))
-    return render(request, "stores/detail.html", _shown(request, name))
+    if is_partial_request(request):
+        return render(request, "stores/_live.html", _store_context(request, name))
+    return render(request, "stores/detail.html", _store_context(request, name))
 
 
 @require_POST
-@page
-def look(request: HttpRequest, name: str) -> HttpResponse:
+@handle_panel_errors
+def check_store(request: HttpRequest, name: str) -> HttpResponse:
     """Have a worker look at it now."""
-    actions.look_at_store(asker(request), name)
+    actions.check_store(get_actor(request), name)
     messages.success(request, _("Checking the store now."))
     return redirect("store", name=name)
 
 
 @require_POST
-@page
-def anonymous(request: HttpRequest, name: str) -> HttpResponse:
+@handle_panel_errors
+def set_anonymous(request: HttpRequest, name: str) -> HttpResponse:
     """Let anybody ask for tokens, or only those who log in."""
     is_open = request.POST.get("anonymous") == "on"
-    actions.change_store(asker(request), name, anonymous=is_open)
+    actions.change_store(get_actor(request), name, anonymous=is_open)
     said = _("Getting a token from {name} now requires a login.")
     if is_open:
         said = _("Anyone who can reach the panel can now get tokens from {name}.")
@@ -66,16 +74,16 @@ def anonymous(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_POST
-@page
+@handle_panel_errors
 def new_token(request: HttpRequest, name: str) -> HttpResponse:
     """Get a fresh token, and show it."""
-    by, size = asker(request), whole_number(request.POST.get("size", ""))
-    authorise(by)
+    by, size = get_actor(request), parse_number(request.POST.get("size", ""))
+    authorize(by)
     try:
         token = actions.new_token(by, size=size, store=name)
     except PanelError as error:
-        context = {**_shown(request, name), "token_error": told(error)}
-        status = status_of(error)
+        context = {**_store_context(request, name), "token_error": error_context(error)}
+        status = error_status(error)
         return render(request, "stores/detail.html", context, status=status)
     messages.success(
         request, _("Created a token for {size} members.").format(size=size)
@@ -84,23 +92,25 @@ def new_token(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def delete(request: HttpRequest, name: str) -> HttpResponse:
     """Say exactly what will be gone, and let it be confirmed by typing the name."""
     form = RemoveStoreForm(request.POST if request.method == "POST" else None)
     if request.method != "POST":
-        authorise(asker(request))
-        return _ask_to_confirm(request, name, form)
+        authorize(get_actor(request))
+        return _render_confirmation(request, name, form)
     form.is_valid()
     confirm = form.cleaned_data.get("confirm", "")
     try:
-        operation = actions.delete_store(asker(request), name, confirm=confirm)
+        operation = actions.delete_store(get_actor(request), name, confirm=confirm)
     except SpecError as error:
-        form.add_error("confirm", str(told(error)["what"]))
-        return _ask_to_confirm(request, name, form, status=status_of(error))
+        form.add_error("confirm", str(error_context(error)["what"]))
+        return _render_confirmation(request, name, form, status=error_status(error))
     except ConflictError as error:
-        status = status_of(error)
-        return _ask_to_confirm(request, name, form, told(error), status=status)
+        status = error_status(error)
+        return _render_confirmation(
+            request, name, form, error_context(error), status=status
+        )
     if operation is not None:
         return redirect("operation", operation_id=operation.pk)
     messages.success(
@@ -109,7 +119,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     return redirect("stores")
 
 
-def _ask_to_confirm(
+def _render_confirmation(
     request: HttpRequest,
     name: str,
     form: RemoveStoreForm,
@@ -120,14 +130,14 @@ def _ask_to_confirm(
     found = queries.store_page(name)
     context = {
         "store": found,
-        "removal": queries.removal_of(name) if found.is_managed else None,
+        "removal": queries.preview_removal(name) if found.is_managed else None,
         "form": form,
         "conflict": conflict,
     }
     return render(request, "stores/delete.html", context, status=status)
 
 
-def _shown(request: HttpRequest, name: str) -> dict[str, Any]:
+def _store_context(request: HttpRequest, name: str) -> dict[str, Any]:
     found = visible_store(queries.store_page(name), request.user)
     wanted = request.GET.get("token", "")
     fresh = next((token for token in found.tokens if token.id == wanted), None)

@@ -17,14 +17,14 @@ from clusters.core.operations import OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.discovery import DNS_IMAGE
 from clusters.core.topology import failures_survived, quorum
-from clusters.core.upgrades import goal_of_upgrade
+from clusters.core.upgrades import default_upgrade_target
 from clusters.queries.exports import Export
 from clusters.queries.people import ROLES
 from clusters.queries.previews import PlannedStep
 from clusters.queries.texts import translate
 from clusters.web import words
 from clusters.web.member_steps import PlanRow, plan_rows
-from clusters.web.preferences import THEMES, theme_of
+from clusters.web.preferences import THEMES, get_theme
 
 register = template.Library()
 
@@ -54,7 +54,7 @@ def icon(name: str) -> SafeString:
 @register.simple_tag
 def badge(kind: str, state: str, size: str = "") -> SafeString:
     """A state as sign and word: `kind` is cluster, member, operation, step or check."""
-    look = words.look(getattr(words, kind.upper()), state)
+    look = words.get_style(getattr(words, kind.upper()), state)
     return format_html(
         '<span class="badge tone-{} {}">{}{}</span>',
         look.tone,
@@ -66,26 +66,26 @@ def badge(kind: str, state: str, size: str = "") -> SafeString:
 
 @register.simple_tag
 def tone(kind: str, state: str) -> str:
-    return words.look(getattr(words, kind.upper()), state).tone
+    return words.get_style(getattr(words, kind.upper()), state).tone
 
 
 @register.simple_tag
 def sign(kind: str, state: str) -> SafeString:
     """The sign alone, with its word for those who do not see it."""
-    look = words.look(getattr(words, kind.upper()), state)
+    look = words.get_style(getattr(words, kind.upper()), state)
     return format_html(
-        '{}<span class="unseen">{}</span>', icon(look.icon), before_what(look.word)
+        '{}<span class="unseen">{}</span>', icon(look.icon), state_prefix(look.word)
     )
 
 
-def before_what(word: words.Words) -> str:
+def state_prefix(word: words.LazyText) -> str:
     """A state's word before what is in that state, with the language's own colon."""
     return gettext("%(state)s: ") % {"state": word}
 
 
 @register.filter
 def word(state: str, kind: str) -> str:
-    return str(words.look(getattr(words, kind.upper()), state).word)
+    return str(words.get_style(getattr(words, kind.upper()), state).word)
 
 
 @register.filter
@@ -122,7 +122,7 @@ def is_nobody(actor: str) -> bool:
 def step_title(kind: str, name: str) -> str:
     if (kind, name) == (StepKind.PULL_IMAGE, DNS_IMAGE):
         return gettext("Pull the image of the name server")
-    return words.titled(words.STEP_TITLES, kind, name)
+    return words.format_title(words.STEP_TITLES, kind, name)
 
 
 @register.inclusion_tag("clusters/_plan_steps.html")
@@ -174,7 +174,7 @@ def export_sentence(export: Export) -> str:
 
 @register.filter
 def door(via: str) -> str:
-    return str(words.DOORS.get(via, via))
+    return str(words.INTERFACES.get(via, via))
 
 
 @register.filter
@@ -190,7 +190,7 @@ def accepting(code: str) -> str:
 
 @register.filter
 def mark(code: str) -> str:
-    return str(words.MARKS.get(code, code.replace("_", " ")))
+    return str(words.ADVISORIES.get(code, code.replace("_", " ")))
 
 
 @register.simple_tag
@@ -224,12 +224,14 @@ def ago(moment: datetime | None) -> SafeString:
         '<time datetime="{}" title="{}" data-ago>{}</time>',
         moment.isoformat(),
         f"{moment:%Y-%m-%d %H:%M:%S} UTC",
-        age_in_words(timezone.now() - moment),
+        format_age(timezone.now() - moment),
     )
 
 
-def age_in_words(age: timedelta) -> str:
-    return gettext("{age} ago").replace("{age}", _rough(max(age.total_seconds(), 0)))
+def format_age(age: timedelta) -> str:
+    return gettext("{age} ago").replace(
+        "{age}", _format_largest_unit(max(age.total_seconds(), 0))
+    )
 
 
 @register.simple_tag
@@ -239,31 +241,35 @@ def lasted(start: datetime | None, end: datetime | None) -> SafeString:
         return SafeString("")
     seconds = ((end or timezone.now()) - start).total_seconds()
     if end is not None:
-        return format_html('<span class="count">{}</span>', exact(seconds))
+        return format_html(
+            '<span class="count">{}</span>', format_exact_duration(seconds)
+        )
     return format_html(
         '<span class="count" data-since="{}">{}</span>',
         start.isoformat(),
-        _span(seconds),
+        _format_duration(seconds),
     )
 
 
-def exact(seconds: float) -> str:
+def format_exact_duration(seconds: float) -> str:
     """A duration that is over: fractions matter when it was short."""
     if seconds < _MINUTE:
         return gettext("{n} s").replace("{n}", f"{max(seconds, 0):.1f}")
-    return _span(seconds)
+    return _format_duration(seconds)
 
 
-def _span(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     """Two units at most: 12 s, 3 min 5 s, 2 h 4 min, 12 d 3 h."""
     pairs = ((_DAY, _HOUR), (_HOUR, _MINUTE), (_MINUTE, 1))
     large, small = next((pair for pair in pairs if seconds >= pair[0]), pairs[-1])
     first, rest = divmod(int(max(seconds, 0)), large)
     parts = (first * large, rest // small * small)
-    return " ".join(_rough(part) for part in parts if part) or _rough(0)
+    return " ".join(
+        _format_largest_unit(part) for part in parts if part
+    ) or _format_largest_unit(0)
 
 
-def _rough(seconds: float) -> str:
+def _format_largest_unit(seconds: float) -> str:
     whole = int(seconds)
     if whole < _MINUTE:
         return gettext("{n} s").replace("{n}", str(whole))
@@ -285,7 +291,7 @@ def clock(moment: datetime | None) -> str:
 @register.filter
 def has_newer(version: str) -> bool:
     """Whether the panel knows a release to upgrade to."""
-    return goal_of_upgrade(version) != version
+    return default_upgrade_target(version) != version
 
 
 @register.filter
@@ -308,7 +314,7 @@ def at_field(warnings: Any, name: str) -> Iterator[Any]:
 @register.simple_tag(takes_context=True)
 def theme(context: template.Context) -> str:
     request = context.get("request")
-    return theme_of(request) if request is not None else THEMES[0]
+    return get_theme(request) if request is not None else THEMES[0]
 
 
 @register.simple_tag(takes_context=True)

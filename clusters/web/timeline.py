@@ -98,7 +98,7 @@ class PlanLine:
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
+class TimelineStep:
     """One step with its gauge."""
 
     step: StepLine
@@ -114,7 +114,7 @@ class Phase:
 
     title: str
     state: str
-    steps: tuple[Shown, ...]
+    steps: tuple[TimelineStep, ...]
     summary: str = ""
 
     @property
@@ -145,11 +145,11 @@ class Timeline:
     evidence: tuple[str, ...] = ()
 
 
-def timeline(operation: OperationProgress) -> Timeline:
+def build_timeline(operation: OperationProgress) -> Timeline:
     forward = [step for step in operation.steps if not step.rollback]
     backward = [step for step in operation.steps if step.rollback]
     is_past = operation.is_over or bool(backward)
-    missed = [step for step in forward if is_past and _was_missed(step)]
+    missed = [step for step in forward if is_past and _never_started(step)]
     return Timeline(
         phases=_phases(step for step in forward if step not in missed),
         rollback=_phases(backward),
@@ -161,7 +161,7 @@ def timeline(operation: OperationProgress) -> Timeline:
     )
 
 
-def _was_missed(step: StepLine) -> bool:
+def _never_started(step: StepLine) -> bool:
     never = step.state in {StepState.QUEUED, StepState.CANCELLED}
     return never and step.started_at is None
 
@@ -169,7 +169,7 @@ def _was_missed(step: StepLine) -> bool:
 def plan_phases(plan: PlanPreview) -> list[tuple[str, list[PlanLine]]]:
     """The lines of a plan that is not yet carried out, one for steps that are alike."""
     ordered = sorted(plan.steps, key=lambda step: _order(step.kind))
-    alike = [list(group) for _key, group in groupby(ordered, _sameness)]
+    alike = [list(group) for _key, group in groupby(ordered, _group_key)]
     lines = [_plan_line(steps) for steps in alike]
     phases = _by_title(lines, lambda line: _title(line.kind))
     both = "" if plan.network else _title(StepKind.CREATE_VOLUME)
@@ -181,7 +181,7 @@ def _plan_line(alike: list[PlannedStep]) -> PlanLine:
     return PlanLine(alike[0].kind, targets, alike[0].cause)
 
 
-def _sameness(step: PlannedStep) -> tuple[str, str]:
+def _group_key(step: PlannedStep) -> tuple[str, str]:
     return step.kind, step.cause
 
 
@@ -221,7 +221,7 @@ def _title(kind: str) -> str:
 
 
 def _phase(title: str, steps: tuple[StepLine, ...], *, is_rolling: bool) -> Phase:
-    shown = tuple(Shown(step, _gauge(step.progress)) for step in steps)
+    shown = tuple(TimelineStep(step, _gauge(step.progress)) for step in steps)
     state = _state({s.state for s in steps})
     is_row = is_rolling and steps[0].member and len(steps) > 1
     summary = member_summary(title, [s.kind for s in steps]) if is_row else ""

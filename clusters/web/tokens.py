@@ -11,15 +11,15 @@ from django.views.decorators.http import require_POST, require_safe
 from clusters import actions, queries
 from clusters.core.errors import NotFoundError
 from clusters.queries.tokens import visible_tokens
-from clusters.web.answers import asker, is_part, page
-from clusters.web.parameters import words
+from clusters.web.answers import get_actor, handle_panel_errors, is_partial_request
+from clusters.web.parameters import text_param
 
 
 @require_safe
-@page
+@handle_panel_errors
 def token_list(request: HttpRequest) -> HttpResponse:
     """Every token with its state and who registered, newest first."""
-    store, before = words(request.GET, "store"), _before(request)
+    store, before = text_param(request.GET, "store"), _cursor(request)
     rows, more = queries.token_list(store=store, before=before)
     context = {
         "tokens": visible_tokens(rows, request.user),
@@ -28,22 +28,24 @@ def token_list(request: HttpRequest) -> HttpResponse:
         "store": store,
         "stores": queries.store_list(),
     }
-    template = "tokens/_live.html" if is_part(request) else "tokens/list.html"
+    template = (
+        "tokens/_live.html" if is_partial_request(request) else "tokens/list.html"
+    )
     return render(request, template, context)
 
 
 @require_POST
-@page
-def burn(request: HttpRequest, token_id: UUID) -> HttpResponse:
+@handle_panel_errors
+def revoke(request: HttpRequest, token_id: UUID) -> HttpResponse:
     """Burn a fresh token: it is never offered again."""
-    token = actions.discard_token(asker(request), token_id)
+    token = actions.discard_token(get_actor(request), token_id)
     messages.success(request, _("Revoked the token and removed its keys."))
     if token.store is None:
         return redirect("tokens")
     return redirect("store", name=token.store.name)
 
 
-def _before(request: HttpRequest) -> str:
+def _cursor(request: HttpRequest) -> str:
     """The token after which a page begins, when there is such a one."""
     written = request.GET.get("before", "")
     try:

@@ -9,16 +9,21 @@ from django.views.decorators.csrf import csrf_exempt, csrf_protect
 from django.views.decorators.http import require_http_methods
 
 from clusters import actions
-from clusters.actions.asking import authorise
+from clusters.actions.asking import authorize
 from clusters.actions.uploading import Upload
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.text import say
 from clusters.queries.texts import translate
-from clusters.web.answers import INVALID, asker, is_part, page
-from clusters.web.parameters import words
+from clusters.web.answers import (
+    INVALID,
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+)
+from clusters.web.parameters import text_param
 
 
-class Passing(FileUploadHandler):
+class StreamingUploadHandler(FileUploadHandler):
     """Hands each piece on, so that nothing is written twice."""
 
     def __init__(self, upload: Upload) -> None:
@@ -45,25 +50,25 @@ class Passing(FileUploadHandler):
 # The form is only read once its file has a place to go to; then its token is checked.
 @csrf_exempt
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def upload(request: HttpRequest) -> HttpResponse:
-    by = asker(request)
+    by = get_actor(request)
     if request.method != "POST":
-        authorise(by)
-        return _form(request)
+        authorize(by)
+        return _render_form(request)
     try:
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with actions.upload_snapshot(by, size=size) as taking:
-            passing = Passing(taking)
+            passing = StreamingUploadHandler(taking)
             request.upload_handlers = [passing]
-            return _kept(request, passing)
+            return _save_upload(request, passing)
     except SpecError as error:
-        return _form(request, error)
+        return _render_form(request, error)
 
 
 @csrf_protect
-def _kept(request: HttpRequest, passing: Passing) -> HttpResponse:
-    name = words(request.POST, "name")
+def _save_upload(request: HttpRequest, passing: StreamingUploadHandler) -> HttpResponse:
+    name = text_param(request.POST, "name")
     if passing.error is not None:
         raise passing.error
     if not passing.file_name:
@@ -74,12 +79,16 @@ def _kept(request: HttpRequest, passing: Passing) -> HttpResponse:
     return redirect("snapshot_restore", snapshot_id=row.pk)
 
 
-def _form(request: HttpRequest, error: SpecError | None = None) -> HttpResponse:
+def _render_form(request: HttpRequest, error: SpecError | None = None) -> HttpResponse:
     problems = error.problems if error else ()
     context = {
         "notes": {problem.field: translate(problem.text) for problem in problems},
-        "name": words(request.POST, "name") if error else "",
+        "name": text_param(request.POST, "name") if error else "",
         "accepted": request.POST.getlist("accept") if error else (),
     }
-    template = "snapshots/_upload.html" if is_part(request) else "snapshots/upload.html"
+    template = (
+        "snapshots/_upload.html"
+        if is_partial_request(request)
+        else "snapshots/upload.html"
+    )
     return render(request, template, context, status=INVALID if error else 200)

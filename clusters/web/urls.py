@@ -43,7 +43,9 @@ urlpatterns = [
     path("users/", users.users, name="users"),
     path("users/new/", users.create, name="user_new"),
     path("users/<int:user_id>/", users.user, name="user"),
-    path("users/<int:user_id>/password/", users.new_link, name="user_password"),
+    path(
+        "users/<int:user_id>/password/", users.new_password_link, name="user_password"
+    ),
     path("users/<int:user_id>/delete/", users.delete, name="user_delete"),
     path("hosts/", hosts.host_list, name="hosts"),
     path("clusters/new/", create_cluster.create, name="cluster_create"),
@@ -69,16 +71,20 @@ urlpatterns = [
     ),
     path("clusters/<slug:name>/delete/", clusters.delete, name="cluster_delete"),
     path(
-        "clusters/<slug:name>/credentials/", cluster_logins.login, name="cluster_login"
+        "clusters/<slug:name>/credentials/",
+        cluster_logins.set_credentials,
+        name="cluster_login",
     ),
     path(
         "clusters/<slug:name>/credentials/remove/",
-        cluster_logins.forget,
+        cluster_logins.remove_credentials,
         name="cluster_login_forget",
     ),
     *changing.action_routes(CLUSTER_ACTIONS),
     path(
-        "clusters/<slug:name>/automatic-repair/", clusters.hands_off, name="hands_off"
+        "clusters/<slug:name>/automatic-repair/",
+        clusters.set_repair_paused,
+        name="hands_off",
     ),
     path(
         "clusters/<slug:name>/replace-after/",
@@ -106,7 +112,7 @@ urlpatterns = [
         "snapshots/<uuid:snapshot_id>/delete/", snapshots.delete, name="snapshot_delete"
     ),
     path(
-        "snapshots/<uuid:snapshot_id>/verify/", restoring.prove, name="snapshot_prove"
+        "snapshots/<uuid:snapshot_id>/verify/", restoring.verify, name="snapshot_prove"
     ),
     path(
         "snapshots/<uuid:snapshot_id>/restore/",
@@ -114,10 +120,10 @@ urlpatterns = [
         name="snapshot_restore",
     ),
     path("snapshots/<uuid:snapshot_id>/fetch/", places.fetch, name="snapshot_fetch"),
-    path("destinations/", places.place_list, name="places"),
+    path("destinations/", places.destination_list, name="places"),
     path("destinations/new/", places.add, name="place_new"),
     path("destinations/<slug:name>/key/", places.change_key, name="place_key"),
-    path("destinations/<slug:name>/check/", places.look, name="place_look"),
+    path("destinations/<slug:name>/check/", places.sync, name="place_look"),
     path("destinations/<slug:name>/remove/", places.remove, name="place_remove"),
     path("clusters/<slug:name>/undo-restore/", restoring.undo, name="undo_restore"),
     path("clusters/<slug:name>/recover/", recovering.recover, name="cluster_recover"),
@@ -125,12 +131,12 @@ urlpatterns = [
     path("stores/new/", store_creating.create, name="store_new"),
     path("stores/new/preview/", store_creating.preview, name="store_preview"),
     path("stores/<slug:name>/", stores.store, name="store"),
-    path("stores/<slug:name>/check/", stores.look, name="store_look"),
-    path("stores/<slug:name>/anonymous/", stores.anonymous, name="store_anonymous"),
+    path("stores/<slug:name>/check/", stores.check_store, name="store_look"),
+    path("stores/<slug:name>/anonymous/", stores.set_anonymous, name="store_anonymous"),
     path("stores/<slug:name>/token/", stores.new_token, name="store_token"),
     path("stores/<slug:name>/delete/", stores.delete, name="store_delete"),
     path("tokens/", tokens.token_list, name="tokens"),
-    path("tokens/<uuid:token_id>/revoke/", tokens.burn, name="token_burn"),
+    path("tokens/<uuid:token_id>/revoke/", tokens.revoke, name="token_burn"),
     path("operations/", operations.operation_list, name="operations"),
     path("operations/dismiss/", operations.dismiss_all, name="failures_dismiss"),
     path("operations/<uuid:operation_id>/", operations.operation, name="operation"),
@@ -144,7 +150,7 @@ urlpatterns = [
         for act, name, view in (
             ("pause", "operation_pause", operations.pause),
             ("resume", "operation_resume", operations.resume),
-            ("roll-back-member", "operation_take_back", operations.take_back),
+            ("roll-back-member", "operation_take_back", operations.roll_back_member),
         )
     ),
     path(

@@ -12,32 +12,38 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions
-from clusters.actions.asking import Right, authorise
+from clusters.actions.asking import AccessLevel, authorize
 from clusters.actions.users import UserRequest
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.people import api_tokens, user_list, user_row
 from clusters.web.account_forms import ConfirmForm, UserForm
-from clusters.web.answers import INVALID, asker, page, status_of, told
+from clusters.web.answers import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
 
 
 @require_safe
-@page
+@handle_panel_errors
 def users(request: HttpRequest) -> HttpResponse:
     """All users with their roles."""
-    authorise(asker(request), Right.MANAGE_USERS)
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     return render(request, "users/list.html", {"users": user_list()})
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
     """A new user, who gets a link to choose a password."""
-    authorise(asker(request), Right.MANAGE_USERS)
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     form = UserForm(request.POST or None)
     if request.method == "POST" and form.is_valid():
         try:
-            made = actions.create_user(asker(request), _wanted(form))
-            return _link(request, made.pk)
+            made = actions.create_user(get_actor(request), _user_request(form))
+            return _render_password_link(request, made.pk)
         except SpecError as error:
             form.add_spec_error(error)
     status = INVALID if form.errors else 200
@@ -45,24 +51,26 @@ def create(request: HttpRequest) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def user(request: HttpRequest, user_id: int) -> HttpResponse:
     """One user: name, role, whether they may log in, and their API tokens."""
-    authorise(asker(request), Right.MANAGE_USERS)
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
     shown = {"name": found.name, "role": found.role, "is_active": found.is_active}
     form = UserForm(request.POST if request.method == "POST" else None, initial=shown)
     conflict, status = None, 200
     if request.method == "POST" and form.is_valid():
         try:
-            changed = actions.change_user(asker(request), user_id, _wanted(form))
+            changed = actions.change_user(
+                get_actor(request), user_id, _user_request(form)
+            )
             said = _("Saved {name}.").replace("{name}", changed.username)
             messages.success(request, said)
             return redirect("users")
         except SpecError as error:
             form.add_spec_error(error)
         except ConflictError as error:
-            conflict, status = told(error), status_of(error)
+            conflict, status = error_context(error), error_status(error)
     context = {
         "found": found,
         "form": form,
@@ -74,24 +82,24 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
 
 
 @require_POST
-@page
-def new_link(request: HttpRequest, user_id: int) -> HttpResponse:
+@handle_panel_errors
+def new_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
     """A link at which the user sets a new password, once."""
-    return _link(request, user_id)
+    return _render_password_link(request, user_id)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@page
+@handle_panel_errors
 def delete(request: HttpRequest, user_id: int) -> HttpResponse:
     """Say what goes and what stays, and let it be confirmed by typing the name."""
-    authorise(asker(request), Right.MANAGE_USERS)
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
     form = ConfirmForm(request.POST if request.method == "POST" else None)
     conflict, status = None, 200
     if request.method == "POST" and form.is_valid():
         confirm = form.cleaned_data["confirm"]
         try:
-            actions.delete_user(asker(request), user_id, confirm=confirm)
+            actions.delete_user(get_actor(request), user_id, confirm=confirm)
             said = _("Deleted {name}.").replace("{name}", found.name)
             messages.success(request, said)
             return redirect("users")
@@ -99,18 +107,18 @@ def delete(request: HttpRequest, user_id: int) -> HttpResponse:
             form.add_spec_error(error)
             status = INVALID
         except ConflictError as error:
-            conflict, status = told(error), status_of(error)
+            conflict, status = error_context(error), error_status(error)
     context = {"found": found, "form": form, "conflict": conflict}
     return render(request, "users/delete.html", context, status=status)
 
 
-def _wanted(form: UserForm) -> UserRequest:
+def _user_request(form: UserForm) -> UserRequest:
     return UserRequest(**form.cleaned_data)
 
 
-def _link(request: HttpRequest, user_id: int) -> HttpResponse:
+def _render_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
     """No redirect: the link is in this answer alone."""
-    number, token = actions.password_link(asker(request), user_id)
+    number, token = actions.password_link(get_actor(request), user_id)
     path = reverse("set_password", args=[number, token])
     context = {
         "found": user_row(user_id),

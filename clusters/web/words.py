@@ -13,112 +13,124 @@ from clusters.core.observed import OrphanKind
 from clusters.core.plan import StepKind
 from clusters.core.spec import BootstrapMode, Role
 from clusters.models.discovery_token import TokenState
-from clusters.models.operation import State, Via
+from clusters.models.operation import OperationState, Via
 from clusters.models.step import StepState
 from clusters.queries.members import Condition
 from clusters.queries.operations import PAUSED
 from clusters.queries.tokens import EXPIRED
 
-Words = str | Promise
+LazyText = str | Promise
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class StateStyle:
     """How a state is shown; colour and sign never say more than the word does."""
 
-    word: Words
+    word: LazyText
     tone: str
     icon: str
 
 
-CLUSTER: Mapping[str, Look] = {
-    ClusterState.HEALTHY: Look(_("healthy"), "good", "check"),
-    ClusterState.DEGRADED: Look(_("degraded"), "warn", "alert"),
-    "read-only": Look(_("read-only"), "bad", "cross"),
-    ClusterState.NO_QUORUM: Look(_("no quorum"), "bad", "cross"),
-    ClusterState.UNREACHABLE: Look(_("unreachable"), "bad", "cross"),
-    ClusterState.CREATING: Look(_("being created"), "busy", "turning"),
-    ClusterState.DELETING: Look(_("being deleted"), "busy", "turning"),
-    ClusterState.UNKNOWN: Look(_("unknown"), "idle", "question"),
+CLUSTER: Mapping[str, StateStyle] = {
+    ClusterState.HEALTHY: StateStyle(_("healthy"), "good", "check"),
+    ClusterState.DEGRADED: StateStyle(_("degraded"), "warn", "alert"),
+    "read-only": StateStyle(_("read-only"), "bad", "cross"),
+    ClusterState.NO_QUORUM: StateStyle(_("no quorum"), "bad", "cross"),
+    ClusterState.UNREACHABLE: StateStyle(_("unreachable"), "bad", "cross"),
+    ClusterState.CREATING: StateStyle(_("being created"), "busy", "turning"),
+    ClusterState.DELETING: StateStyle(_("being deleted"), "busy", "turning"),
+    ClusterState.UNKNOWN: StateStyle(_("unknown"), "idle", "question"),
 }
 
-MEMBER: Mapping[str, Look] = {
-    MemberStatus.STARTED: Look(pgettext_lazy("member", "started"), "good", "check"),
-    MemberStatus.UNSTARTED: Look(
+MEMBER: Mapping[str, StateStyle] = {
+    MemberStatus.STARTED: StateStyle(
+        pgettext_lazy("member", "started"), "good", "check"
+    ),
+    MemberStatus.UNSTARTED: StateStyle(
         pgettext_lazy("member", "not running"), "bad", "minus"
     ),
-    MemberStatus.UNREACHABLE: Look(_("unreachable"), "bad", "cross"),
-    MemberStatus.CRASH_LOOP: Look(_("crash loop"), "bad", "again"),
-    MemberStatus.LOST: Look(pgettext_lazy("member", "lost"), "bad", "cross"),
-    MemberStatus.PROXY: Look(_("proxy"), "good", "check"),
-    MemberStatus.UNKNOWN: Look(_("not checked yet"), "idle", "question"),
+    MemberStatus.UNREACHABLE: StateStyle(_("unreachable"), "bad", "cross"),
+    MemberStatus.CRASH_LOOP: StateStyle(_("crash loop"), "bad", "again"),
+    MemberStatus.LOST: StateStyle(pgettext_lazy("member", "lost"), "bad", "cross"),
+    MemberStatus.PROXY: StateStyle(_("proxy"), "good", "check"),
+    MemberStatus.UNKNOWN: StateStyle(_("not checked yet"), "idle", "question"),
 }
 
 # The same in the table of members, where one that ran before has stopped.
-CONDITION: Mapping[str, Look] = {
+CONDITION: Mapping[str, StateStyle] = {
     **MEMBER,
-    Condition.STOPPED: Look(pgettext_lazy("member", "stopped"), "bad", "cross"),
-    Condition.KILLED: Look(pgettext_lazy("member", "killed"), "bad", "cross"),
-    Condition.JOINING: Look(pgettext_lazy("member", "joining"), "busy", "turning"),
-    Condition.NOT_SERVING: Look(pgettext_lazy("member", "not serving"), "bad", "alert"),
+    Condition.STOPPED: StateStyle(pgettext_lazy("member", "stopped"), "bad", "cross"),
+    Condition.KILLED: StateStyle(pgettext_lazy("member", "killed"), "bad", "cross"),
+    Condition.JOINING: StateStyle(
+        pgettext_lazy("member", "joining"), "busy", "turning"
+    ),
+    Condition.NOT_SERVING: StateStyle(
+        pgettext_lazy("member", "not serving"), "bad", "alert"
+    ),
 }
 
-OPERATION: Mapping[str, Look] = {
-    State.QUEUED: Look(State.QUEUED.label, "idle", "clock"),
-    State.RUNNING: Look(State.RUNNING.label, "busy", "turning"),
-    PAUSED: Look(_("paused"), "warn", "pause"),
-    State.SUCCEEDED: Look(State.SUCCEEDED.label, "good", "check"),
-    State.FAILED: Look(State.FAILED.label, "bad", "cross"),
-    State.REJECTED: Look(State.REJECTED.label, "warn", "block"),
-    State.CANCELLED: Look(State.CANCELLED.label, "idle", "minus"),
-    State.NEEDS_OPERATOR: Look(State.NEEDS_OPERATOR.label, "warn", "hand"),
-    State.ERRORED: Look(State.ERRORED.label, "bad", "alert"),
+OPERATION: Mapping[str, StateStyle] = {
+    OperationState.QUEUED: StateStyle(OperationState.QUEUED.label, "idle", "clock"),
+    OperationState.RUNNING: StateStyle(OperationState.RUNNING.label, "busy", "turning"),
+    PAUSED: StateStyle(_("paused"), "warn", "pause"),
+    OperationState.SUCCEEDED: StateStyle(
+        OperationState.SUCCEEDED.label, "good", "check"
+    ),
+    OperationState.FAILED: StateStyle(OperationState.FAILED.label, "bad", "cross"),
+    OperationState.REJECTED: StateStyle(OperationState.REJECTED.label, "warn", "block"),
+    OperationState.CANCELLED: StateStyle(
+        OperationState.CANCELLED.label, "idle", "minus"
+    ),
+    OperationState.NEEDS_OPERATOR: StateStyle(
+        OperationState.NEEDS_OPERATOR.label, "warn", "hand"
+    ),
+    OperationState.ERRORED: StateStyle(OperationState.ERRORED.label, "bad", "alert"),
 }
 
-STEP: Mapping[str, Look] = {
-    StepState.QUEUED: Look(StepState.QUEUED.label, "idle", "clock"),
-    StepState.RUNNING: Look(StepState.RUNNING.label, "busy", "turning"),
-    StepState.SUCCEEDED: Look(StepState.SUCCEEDED.label, "good", "check"),
-    StepState.FAILED: Look(StepState.FAILED.label, "bad", "cross"),
-    StepState.CANCELLED: Look(StepState.CANCELLED.label, "idle", "minus"),
+STEP: Mapping[str, StateStyle] = {
+    StepState.QUEUED: StateStyle(StepState.QUEUED.label, "idle", "clock"),
+    StepState.RUNNING: StateStyle(StepState.RUNNING.label, "busy", "turning"),
+    StepState.SUCCEEDED: StateStyle(StepState.SUCCEEDED.label, "good", "check"),
+    StepState.FAILED: StateStyle(StepState.FAILED.label, "bad", "cross"),
+    StepState.CANCELLED: StateStyle(StepState.CANCELLED.label, "idle", "minus"),
 }
 
-CHECK: Mapping[str, Look] = {
-    "pass": Look(_("passed"), "good", "check"),
-    "note": Look(_("note"), "idle", "info"),
-    "warn": Look(_("warning"), "warn", "alert"),
-    "block": Look(_("blocks creation"), "bad", "block"),
+CHECK: Mapping[str, StateStyle] = {
+    "pass": StateStyle(_("passed"), "good", "check"),
+    "note": StateStyle(_("note"), "idle", "info"),
+    "warn": StateStyle(_("warning"), "warn", "alert"),
+    "block": StateStyle(_("blocks creation"), "bad", "block"),
 }
 
-HOST: Mapping[str, Look] = {
-    "process": Look(_("processes"), "idle", "process"),
-    "docker": Look(_("Docker engine"), "idle", "docker"),
-    "memory": Look(_("simulated"), "idle", "memory"),
+HOST: Mapping[str, StateStyle] = {
+    "process": StateStyle(_("processes"), "idle", "process"),
+    "docker": StateStyle(_("Docker engine"), "idle", "docker"),
+    "memory": StateStyle(_("simulated"), "idle", "memory"),
 }
 
-ORPHAN: Mapping[str, Look] = {
-    OrphanKind.INSTANCE: Look(_("member"), "idle", "process"),
-    OrphanKind.VOLUME: Look(_("volume"), "idle", "question"),
-    OrphanKind.NETWORK: Look(_("network"), "idle", "question"),
+ORPHAN: Mapping[str, StateStyle] = {
+    OrphanKind.INSTANCE: StateStyle(_("member"), "idle", "process"),
+    OrphanKind.VOLUME: StateStyle(_("volume"), "idle", "question"),
+    OrphanKind.NETWORK: StateStyle(_("network"), "idle", "question"),
 }
 
-ROLE: Mapping[str, Look] = {
-    Role.VOTER: Look(_("voter"), "idle", "check"),
-    Role.LEARNER: Look(_("learner"), "idle", "clock"),
-    Role.PROXY: Look(_("proxy"), "idle", "minus"),
+ROLE: Mapping[str, StateStyle] = {
+    Role.VOTER: StateStyle(_("voter"), "idle", "check"),
+    Role.LEARNER: StateStyle(_("learner"), "idle", "clock"),
+    Role.PROXY: StateStyle(_("proxy"), "idle", "minus"),
 }
 
-TOKEN: Mapping[str, Look] = {
-    TokenState.ASKED: Look(TokenState.ASKED.label, "busy", "turning"),
-    TokenState.FRESH: Look(TokenState.FRESH.label, "good", "check"),
-    TokenState.IN_USE: Look(TokenState.IN_USE.label, "busy", "turning"),
-    TokenState.USED: Look(TokenState.USED.label, "idle", "check"),
-    TokenState.BURNT: Look(TokenState.BURNT.label, "warn", "block"),
-    TokenState.REFUSED: Look(TokenState.REFUSED.label, "bad", "cross"),
-    EXPIRED: Look(_("expired"), "warn", "clock"),
+TOKEN: Mapping[str, StateStyle] = {
+    TokenState.ASKED: StateStyle(TokenState.ASKED.label, "busy", "turning"),
+    TokenState.FRESH: StateStyle(TokenState.FRESH.label, "good", "check"),
+    TokenState.IN_USE: StateStyle(TokenState.IN_USE.label, "busy", "turning"),
+    TokenState.USED: StateStyle(TokenState.USED.label, "idle", "check"),
+    TokenState.BURNT: StateStyle(TokenState.BURNT.label, "warn", "block"),
+    TokenState.REFUSED: StateStyle(TokenState.REFUSED.label, "bad", "cross"),
+    EXPIRED: StateStyle(_("expired"), "warn", "clock"),
 }
 
-MODE_TITLES: Mapping[str, Words] = {
+MODE_TITLES: Mapping[str, LazyText] = {
     BootstrapMode.STATIC: _("Static member list"),
     BootstrapMode.DISCOVERY_V2: _("Own discovery store, v2"),
     BootstrapMode.DISCOVERY_PUBLIC: _("Public discovery service"),
@@ -126,7 +138,7 @@ MODE_TITLES: Mapping[str, Words] = {
     BootstrapMode.DNS_SRV: _("DNS SRV records"),
 }
 
-MODE_SENTENCES: Mapping[str, Words] = {
+MODE_SENTENCES: Mapping[str, LazyText] = {
     BootstrapMode.STATIC: _("Each member starts with the full list of members."),
     BootstrapMode.DISCOVERY_V2: _(
         "Members register in your own etcd and wait until all have registered."
@@ -141,14 +153,14 @@ MODE_SENTENCES: Mapping[str, Words] = {
     BootstrapMode.DNS_SRV: _("Members find each other by SRV records in a DNS zone."),
 }
 
-PROTOCOL_SENTENCES: Mapping[str, Words] = {
+PROTOCOL_SENTENCES: Mapping[str, LazyText] = {
     StoreProtocol.V2: _("For clusters of etcd 3.6 and older; it runs etcd 3.5."),
     StoreProtocol.V3: _("For clusters of etcd 3.6 and newer."),
 }
 
-DOORS: Mapping[str, Words] = {via.value: via.label for via in Via}
+INTERFACES: Mapping[str, LazyText] = {via.value: via.label for via in Via}
 
-STEP_TITLES: Mapping[str, Words] = {
+STEP_TITLES: Mapping[str, LazyText] = {
     StepKind.CHECK_HOST: _("Check {name}"),
     StepKind.CHECK_DISCOVERY: _("Check {name}"),
     StepKind.PULL_IMAGE: _("Fetch etcd {name}"),
@@ -210,7 +222,7 @@ STEP_TITLES: Mapping[str, Words] = {
 }
 
 # What a person accepts by ticking a warning's box; other codes stand for themselves.
-WARNINGS: Mapping[str, Words] = {
+WARNINGS: Mapping[str, LazyText] = {
     "size_even": _("an even number of members"),
     "release_corrupting": _("a version that can corrupt data"),
     "published_beyond_loopback": _("ports that other machines can reach"),
@@ -227,7 +239,7 @@ WARNINGS: Mapping[str, Words] = {
 }
 
 # A mark of a release, short enough for a list; its whole sentence is beside it.
-MARKS: Mapping[str, Words] = {
+ADVISORIES: Mapping[str, LazyText] = {
     "release_corrupting": _("can corrupt data"),
     "release_below_security_floor": _("lacks security fixes"),
     "release_end_of_life": _("no longer maintained"),
@@ -236,7 +248,7 @@ MARKS: Mapping[str, Words] = {
     "learner_promotion_lost": _("loses promotions"),
 }
 
-EXPORT_TITLES: Mapping[str, Words] = {
+EXPORT_TITLES: Mapping[str, LazyText] = {
     "compose": _("Compose file"),
     "commands": _("Commands"),
     "systemd": _("systemd units"),
@@ -244,7 +256,7 @@ EXPORT_TITLES: Mapping[str, Words] = {
 }
 
 # What one does with an export: that of containers, and that of processes.
-EXPORT_SENTENCES: Mapping[str, tuple[Words, Words]] = {
+EXPORT_SENTENCES: Mapping[str, tuple[LazyText, LazyText]] = {
     "compose": (
         _("Runs with docker compose up: the same members on the same volumes."),
         _(
@@ -269,13 +281,13 @@ EXPORT_SENTENCES: Mapping[str, tuple[Words, Words]] = {
 _UNKNOWN_TONE = "idle"
 
 
-def look(table: Mapping[str, Look], state: str) -> Look:
+def get_style(table: Mapping[str, StateStyle], state: str) -> StateStyle:
     """The look of a state; one that is not known is shown by its own name."""
     found = table.get(state)
-    return found or Look(state.replace("_", " "), _UNKNOWN_TONE, "question")
+    return found or StateStyle(state.replace("_", " "), _UNKNOWN_TONE, "question")
 
 
-def titled(table: Mapping[str, Words], kind: str, name: str) -> str:
+def format_title(table: Mapping[str, LazyText], kind: str, name: str) -> str:
     """A title with its name; a kind that is not known is shown by its own name."""
     template = table.get(kind)
     if template is None:

@@ -4,19 +4,19 @@ import os
 import sys
 from argparse import SUPPRESS, ArgumentParser, Namespace
 
-from etcdpanel.overview import PANEL, translator
-from etcdpanel.pipes import outlive_readers
-from etcdpanel.up.console import BAD_SETTING, LaunchError, complain
+from etcdpanel.overview import PANEL_COMMANDS, get_translator
+from etcdpanel.pipes import ignore_broken_pipes
+from etcdpanel.up.console import EXIT_BAD_SETTING, LaunchError, print_error
 
 # What starts a panel may say where it listens; a variable says it for good.
 OPTIONS = {"port": "ETCDPANEL_PORT", "bind": "ETCDPANEL_BIND"}
 
 
-def parser() -> ArgumentParser:
-    translate = translator()
+def build_parser() -> ArgumentParser:
+    translate = get_translator()
     whole = ArgumentParser(prog="etcdpanel")
     commands = whole.add_subparsers(dest="command", metavar="COMMAND", required=True)
-    for name, summary in PANEL.items():
+    for name, summary in PANEL_COMMANDS.items():
         words = translate(summary)
         one = commands.add_parser(name, help=words, description=words)
         if name == "stop":
@@ -28,7 +28,7 @@ def parser() -> ArgumentParser:
     return whole
 
 
-def call(given: Namespace) -> None:
+def dispatch(given: Namespace) -> None:
     for option, variable in OPTIONS.items():
         if value := getattr(given, option, None):
             os.environ[variable] = value
@@ -55,19 +55,19 @@ def main(words: list[str]) -> int:
     # Both spellings, as of all commands.
     words = [word.replace("_", "-") for word in words[:1]] + words[1:]
     try:
-        call(parser().parse_args(words))
+        dispatch(build_parser().parse_args(words))
     except LaunchError as error:
-        complain(error.full_message())
+        print_error(error.full_message())
         return error.code
     except Exception as error:
         # Known by name, for only Django can name the class.
         if type(error).__name__ != "ImproperlyConfigured":
             raise
-        complain(str(error))
-        return BAD_SETTING
+        print_error(str(error))
+        return EXIT_BAD_SETTING
     return 0
 
 
 if __name__ == "__main__":
-    outlive_readers()
+    ignore_broken_pipes()
     sys.exit(main(sys.argv[1:]))

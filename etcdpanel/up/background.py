@@ -11,24 +11,24 @@ from typing import Any
 from etcdpanel import home as homes
 from etcdpanel.home import ROOT, Home
 from etcdpanel.up import lock
-from etcdpanel.up.child import last_lines, python
+from etcdpanel.up.child import last_lines, python_command
 from etcdpanel.up.console import LaunchError, say
-from etcdpanel.up.preparation import end_leftovers
+from etcdpanel.up.preparation import stop_leftovers
 
 STOP_SECONDS = 45.0
-LOOK_EVERY = 0.05
+POLL_SECONDS = 0.05
 
 
 def start(home: Home) -> dict[str, Any] | None:
     """What a new panel tells about itself; nothing when one runs already."""
-    if lock.holder(home) is not None:
+    if lock.get_holder(home) is not None:
         return None
     home.create()
     log = home.logs / "panel.log"
     readable, writable = os.pipe()
     with log.open("wb") as output:
         process = subprocess.Popen(  # noqa: S603  # our own command
-            python("-m", "etcdpanel.up", "run", "--report-to", str(writable)),
+            python_command("-m", "etcdpanel.up", "run", "--report-to", str(writable)),
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
@@ -48,27 +48,27 @@ def start(home: Home) -> dict[str, Any] | None:
 
 def stop() -> None:
     home = homes.from_environment()
-    found = lock.holder(home)
+    found = lock.get_holder(home)
     if found is None:
-        end_leftovers(home)
+        stop_leftovers(home)
         say(f"No panel is running on {home.path}.")
         return
     if not found.pid:
         raise LaunchError(f"A panel is starting on {home.path}. Try again in a moment.")
     say(f"Stopping the panel at {found.address} (pid {found.pid}).")
     os.kill(found.pid, signal.SIGTERM)
-    if not is_gone(home):
+    if not wait_until_stopped(home):
         raise LaunchError(
             f"The panel still runs after {STOP_SECONDS:.0f} s. Logs: {home.logs}"
         )
     say("The panel has stopped. Members keep running.")
 
 
-def is_gone(home: Home) -> bool:
+def wait_until_stopped(home: Home) -> bool:
     end = time.monotonic() + STOP_SECONDS
     never = threading.Event()
-    while lock.holder(home) is not None:
+    while lock.get_holder(home) is not None:
         if time.monotonic() > end:
             return False
-        never.wait(LOOK_EVERY)
+        never.wait(POLL_SECONDS)
     return True

@@ -13,16 +13,16 @@ from pathlib import Path
 from etcdpanel.home import ROOT
 
 # Seconds before the next start of one that keeps dying; the first is at once.
-DELAYS = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0, 10.0)
+RESTART_DELAYS = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0, 10.0)
 # Who lived this long is not in a loop of deaths.
-SETTLED = 60.0
+STABLE_SECONDS = 60.0
 # Threads come and go; the C library would keep a heap for each of sixteen.
-FRUGAL = {"MALLOC_ARENA_MAX": "2"}
-LARGEST_LOG = 10 * 1024 * 1024
+LOW_MEMORY_ENV = {"MALLOC_ARENA_MAX": "2"}
+MAX_LOG_BYTES = 10 * 1024 * 1024
 
 
 @dataclass(frozen=True)
-class Part:
+class ProcessSpec:
     """What to run, and how long it may take to stop."""
 
     name: str
@@ -33,10 +33,10 @@ class Part:
     variables: dict[str, str] = field(default_factory=dict)
 
 
-class Child:
+class ChildProcess:
     """A part's process, the only one of its part at a time."""
 
-    def __init__(self, part: Part) -> None:
+    def __init__(self, part: ProcessSpec) -> None:
         self.spec = part
         self.process: subprocess.Popen[bytes] | None = None
         self.crash_count = 0
@@ -50,7 +50,7 @@ class Child:
     def start(self) -> None:
         """In a session of its own: Ctrl-C reaches only the parent, which stops
         its children in order."""
-        rotate(self.spec.log)
+        rotate_log(self.spec.log)
         with self.spec.log.open("ab") as log:
             self.process = subprocess.Popen(  # noqa: S603  # our own commands
                 self.spec.command,
@@ -58,7 +58,7 @@ class Child:
                 stdout=log,
                 stderr=log,
                 cwd=ROOT,
-                env={**os.environ, **FRUGAL, **self.spec.variables},
+                env={**os.environ, **LOW_MEMORY_ENV, **self.spec.variables},
                 pass_fds=self.spec.pass_fds,
                 start_new_session=True,
             )
@@ -73,11 +73,11 @@ class Child:
         # Its children would go on beside the next start's.
         kill_group(self.process.pid)
         self.process = None
-        self.crash_count = 1 if lived > SETTLED else self.crash_count + 1
-        delay = DELAYS[min(self.crash_count, len(DELAYS)) - 1]
+        self.crash_count = 1 if lived > STABLE_SECONDS else self.crash_count + 1
+        delay = RESTART_DELAYS[min(self.crash_count, len(RESTART_DELAYS)) - 1]
         self.restart_at = time.monotonic() + delay
         again = f"restarting in {delay:g} s" if delay else "restarting"
-        return f"{how(code)} after {lived:.0f} s; {again}"
+        return f"{describe_exit(code)} after {lived:.0f} s; {again}"
 
     def kill(self) -> None:
         """End what is left of it and of its group."""
@@ -94,18 +94,18 @@ def kill_group(pid: int) -> None:
         os.killpg(pid, signal.SIGKILL)
 
 
-def how(code: int) -> str:
+def describe_exit(code: int) -> str:
     if code >= 0:
         return f"ended with exit code {code}"
     return f"was killed by {signal.Signals(-code).name}"
 
 
-def rotate(log: Path) -> None:
+def rotate_log(log: Path) -> None:
     """Keep one older piece; truncating in place suits a running writer too.
 
     On a full disk the older piece is given up, and its space with it.
     """
-    if not log.exists() or log.stat().st_size < LARGEST_LOG:
+    if not log.exists() or log.stat().st_size < MAX_LOG_BYTES:
         return
     older = log.with_name(f"{log.name}.1")
     try:
@@ -125,5 +125,5 @@ def last_lines(log: Path, count: int) -> list[str]:
     return [line for line in text.splitlines() if line.strip()][-count:]
 
 
-def python(*arguments: str) -> tuple[str, ...]:
+def python_command(*arguments: str) -> tuple[str, ...]:
     return (sys.executable, *arguments)

@@ -15,10 +15,10 @@ def say(line: str = "", *, to: TextIO | None = None) -> None:
         pass
 
 
-BAD_SETTING = 2
+EXIT_BAD_SETTING = 2
 
 
-def complain(line: str) -> None:
+def print_error(line: str) -> None:
     say(line, to=sys.stderr)
 
 
@@ -36,7 +36,7 @@ class LaunchError(Exception):
         return "\n".join([str(self), *(f"  | {line}" for line in self.evidence)])
 
 
-class Progress:
+class ProgressBar:
     """One line, redrawn on a terminal; elsewhere a line for each change."""
 
     WIDTH = 30
@@ -64,7 +64,7 @@ class Progress:
             say(to=self.stream)
 
 
-def table(rows: list[tuple[str, ...]]) -> str:
+def format_table(rows: list[tuple[str, ...]]) -> str:
     """Columns as wide as their widest cell; the first row is the heading."""
     widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
     lines = (

@@ -11,54 +11,54 @@ from typing import TypeVar
 
 from etcdpanel import home as homes
 from etcdpanel.home import ROOT, Home, write_private
-from etcdpanel.installation import typed
+from etcdpanel.installation import format_invocation
 from etcdpanel.up import background, lock
-from etcdpanel.up.child import python
-from etcdpanel.up.console import LaunchError, Progress, say, table
+from etcdpanel.up.child import python_command
+from etcdpanel.up.console import LaunchError, ProgressBar, format_table, say
 from etcdpanel.up.prepare import ADMIN
-from etcdpanel.up.rest import Json, Rest
-from etcdpanel.up.run import tell_home, tell_login
+from etcdpanel.up.rest import ApiClient, Json
+from etcdpanel.up.run import print_home, print_login
 
-Found = TypeVar("Found")
+ResultT = TypeVar("ResultT")
 
 NAME = "demo"
 SIZE = 3
 # Known to corrupt data when members are killed; what the packaged etcd is.
-CORRUPTING = {"3.5.0", "3.5.1", "3.5.2"}
+CORRUPTING_VERSIONS = {"3.5.0", "3.5.1", "3.5.2"}
 # A worker starts in seconds, but not on a machine that is busy with other work.
 HOSTS_SECONDS = 180.0
 OPERATION_SECONDS = 900.0
 # For a release that is better than what is installed, but not worth a long wait.
 FETCH_SECONDS = 30.0
-SHOWN_SECONDS = 20.0
-LOOK_EVERY = 0.2
+STATUS_SECONDS = 20.0
+POLL_SECONDS = 0.2
 
 
 def demo() -> None:
     home = homes.from_environment()
-    rest = Rest(*started(home))
-    if not settle(rest):
+    rest = ApiClient(*ensure_panel(home))
+    if not cluster_exists_when_idle(rest):
         create(rest)
-    show(rest)
+    print_cluster(rest)
 
 
 def clean() -> None:
     """Remove the cluster through the panel, for only it knows all its parts."""
     home = homes.from_environment()
-    rest = Rest(*started(home))
-    if settle(rest):
+    rest = ApiClient(*ensure_panel(home))
+    if cluster_exists_when_idle(rest):
         say(f"Deleting the cluster {NAME}.")
         path = f"/clusters/{NAME}/?confirm={NAME}"
-        follow(rest, rest.call("DELETE", path)["operation"])
+        follow_operation(rest, rest.call("DELETE", path)["operation"])
     else:
         say(f"There is no cluster {NAME}.")
     background.stop()
 
 
-def started(home: Home) -> tuple[str, str]:
+def ensure_panel(home: Home) -> tuple[str, str]:
     """The address of the panel and a token for it."""
     told = background.start(home)
-    found = lock.holder(home)
+    found = lock.get_holder(home)
     if found is None:
         raise LaunchError(
             f"The panel on {home.path} has stopped again. Logs: {home.logs}"
@@ -67,17 +67,17 @@ def started(home: Home) -> tuple[str, str]:
         say(f"The panel is already running at {found.address}.")
     else:
         say(f"The panel runs at {found.address}, in the background.")
-        tell_login(told)
-    tell_home(home)
-    return found.address, token(home, found.address)
+        print_login(told)
+    print_home(home)
+    return found.address, get_token(home, found.address)
 
 
-def token(home: Home, address: str) -> str:
+def get_token(home: Home, address: str) -> str:
     """The one of last time if it still opens the door."""
     kept = home.run / "demo.json"
     try:
         value = str(json.loads(kept.read_text(encoding="utf-8"))["token"])
-        Rest(address, value).get("/hosts/")
+        ApiClient(address, value).get("/hosts/")
     except (OSError, ValueError, KeyError, LaunchError):
         value = new_token()
         write_private(kept, json.dumps({"token": value}))
@@ -86,7 +86,9 @@ def token(home: Home, address: str) -> str:
 
 def new_token() -> str:
     made = subprocess.run(  # noqa: S603  # our own command
-        python("-m", "etcdpanel", "create_api_token", "--user", ADMIN, "--name", NAME),
+        python_command(
+            "-m", "etcdpanel", "create_api_token", "--user", ADMIN, "--name", NAME
+        ),
         capture_output=True,
         text=True,
         cwd=ROOT,
@@ -97,22 +99,22 @@ def new_token() -> str:
     return made.stdout.strip()
 
 
-def settle(rest: Rest) -> bool:
+def cluster_exists_when_idle(rest: ApiClient) -> bool:
     """Is the cluster there, once what is being done to it has ended?"""
     cluster = rest.find(f"/clusters/{NAME}/")
     if cluster is None:
         return False
     if cluster.get("operation"):
         say(f"Waiting for the {cluster['operation_kind']} of {NAME} to finish.")
-        follow(rest, cluster["operation"])
+        follow_operation(rest, cluster["operation"])
         return rest.find(f"/clusters/{NAME}/") is not None
     say(f"The cluster {NAME} already exists.")
     return True
 
 
-def create(rest: Rest) -> None:
+def create(rest: ApiClient) -> None:
     """On the first place that works, saying why not on the others."""
-    places = sorted(looked_at(rest), key=lambda host: host["kind"] != "docker")
+    places = sorted(wait_for_hosts(rest), key=lambda host: host["kind"] != "docker")
     for number, host in enumerate(places):
         if not host["usable"]:
             say(f"Not on {host['name']}: {host['reason']} {host['cure']}".rstrip())
@@ -128,27 +130,29 @@ def create(rest: Rest) -> None:
     raise LaunchError("No host can run etcd; see the messages above.")
 
 
-def create_on(rest: Rest, host: Json) -> None:
+def create_on(rest: ApiClient, host: Json) -> None:
     """With the newest release if it soon comes, or else with what is installed."""
-    newest = worth_fetching(host)
+    newest = version_to_download(host)
     if newest:
         try:
-            make(rest, host, newest, FETCH_SECONDS)
+            create_cluster(rest, host, newest, FETCH_SECONDS)
         except LaunchError as error:
             say(f"Not with etcd {newest}: {error}")
         else:
             return
-    make(rest, host, host["default_version"])
+    create_cluster(rest, host, host["default_version"])
 
 
-def worth_fetching(host: Json) -> str:
+def version_to_download(host: Json) -> str:
     """The newest release, where another is installed; an engine has its own way."""
     newest = next(iter(host["pullable"]), "") if host["kind"] == "process" else ""
     return newest if host["versions"] and newest not in host["versions"] else ""
 
 
-def make(rest: Rest, host: Json, version: str, fetch_seconds: float = 0.0) -> None:
-    accept = ["release_corrupting"] if version in CORRUPTING else []
+def create_cluster(
+    rest: ApiClient, host: Json, version: str, fetch_seconds: float = 0.0
+) -> None:
+    accept = ["release_corrupting"] if version in CORRUPTING_VERSIONS else []
     what = "containers" if host["kind"] == "docker" else "processes of this machine"
     say(f"Creating {NAME}: {SIZE} members of etcd {version} as {what}.")
     if accept:
@@ -167,10 +171,10 @@ def make(rest: Rest, host: Json, version: str, fetch_seconds: float = 0.0) -> No
     operation = rest.call("POST", "/clusters/", body)["operation"]
     if fetch_seconds:
         await_release(rest, operation, fetch_seconds)
-    follow(rest, operation)
+    follow_operation(rest, operation)
 
 
-def await_release(rest: Rest, operation: str, seconds: float) -> None:
+def await_release(rest: ApiClient, operation: str, seconds: float) -> None:
     """Until it is fetched, or could not be; LaunchError when that takes too long."""
     say(f"  It is fetched first, for {seconds:.0f} s at most.")
 
@@ -180,42 +184,42 @@ def await_release(rest: Rest, operation: str, seconds: float) -> None:
         is_here = all(step["state"] == "succeeded" for step in pulls)
         return bool(found["finished_at"] or (found["steps"] and is_here))
 
-    if awaited(is_decided, seconds):
+    if poll_until(is_decided, seconds):
         return
     with suppress(LaunchError):  # it may have ended just now
         rest.call("POST", f"/operations/{operation}/cancel/")
     try:
-        follow(rest, operation)
+        follow_operation(rest, operation)
     except LaunchError as error:
         late = f"it did not arrive within {seconds:.0f} s."
         raise LaunchError(late) from error
 
 
-def looked_at(rest: Rest) -> list[Json]:
+def wait_for_hosts(rest: ApiClient) -> list[Json]:
     """The hosts, once the worker has looked at each of them."""
 
     def all_seen() -> list[Json]:
         hosts = rest.results("/hosts/")
         return hosts if all(host["usable"] is not None for host in hosts) else []
 
-    hosts = awaited(all_seen, HOSTS_SECONDS)
+    hosts = poll_until(all_seen, HOSTS_SECONDS)
     if not hosts:
         raise LaunchError("The worker has not checked the hosts yet. See its log.")
     return hosts
 
 
-def awaited(asks: Callable[[], Found], seconds: float) -> Found:
+def poll_until(asks: Callable[[], ResultT], seconds: float) -> ResultT:
     """The first answer that is something, or the last one that was nothing."""
     end = time.monotonic() + seconds
     pause = threading.Event()
     while not (answer := asks()) and time.monotonic() < end:
-        pause.wait(LOOK_EVERY)
+        pause.wait(POLL_SECONDS)
     return answer
 
 
-def follow(rest: Rest, operation: str) -> None:
+def follow_operation(rest: ApiClient, operation: str) -> None:
     """Its steps on the terminal until it has ended; LaunchError unless it did well."""
-    progress = Progress(sys.stdout)
+    progress = ProgressBar(sys.stdout)
 
     def ended() -> Json | None:
         found = rest.get(f"/operations/{operation}/")
@@ -223,23 +227,23 @@ def follow(rest: Rest, operation: str) -> None:
         done = [step for step in steps if step["state"] == "succeeded"]
         doing = [step for step in steps if step["state"] == "running"]
         progress.show(
-            len(done), len(steps), line(doing[0]) if doing else found["state"]
+            len(done), len(steps), describe_step(doing[0]) if doing else found["state"]
         )
         return found if found["finished_at"] else None
 
-    found = awaited(ended, OPERATION_SECONDS)
+    found = poll_until(ended, OPERATION_SECONDS)
     progress.end()
     if found is None:
         raise LaunchError(f"Operation {operation} has not finished yet. See its page.")
     if found["state"] != "succeeded":
-        raise ended_badly(rest, found)
+        raise operation_error(rest, found)
 
 
-def line(step: Json) -> str:
+def describe_step(step: Json) -> str:
     return step["message"] or f"{step['kind']} {step['target']}".replace("_", " ")
 
 
-def ended_badly(rest: Rest, operation: Json) -> LaunchError:
+def operation_error(rest: ApiClient, operation: Json) -> LaunchError:
     """Why it failed, what to do, and how it went."""
     events = rest.results(f"/operations/{operation['id']}/events/")
     end = f"Operation {operation['state'].replace('_', ' ')}:"
@@ -250,7 +254,7 @@ def ended_badly(rest: Rest, operation: Json) -> LaunchError:
     )
 
 
-def show(rest: Rest) -> None:
+def print_cluster(rest: ApiClient) -> None:
     """The membership as the panel sees it, and where to go from here."""
     path = f"/clusters/{NAME}/"
 
@@ -260,22 +264,22 @@ def show(rest: Rest) -> None:
         is_known = rest.get(path)["verdict"]["state"] != "unknown"
         return is_known and all(m["status"] == "started" for m in members)
 
-    awaited(all_started, SHOWN_SECONDS)
+    poll_until(all_started, STATUS_SECONDS)
     members = rest.results(f"{path}members/")
     cluster = rest.get(path)
-    say(f"\n{table([HEADING, *(row(member) for member in members)])}\n")
+    say(f"\n{format_table([HEADING, *(member_row(member) for member in members)])}\n")
     verdict = cluster["verdict"]
     say(" ".join(filter(None, (verdict.get("what"), verdict["why"], verdict["do"]))))
     say(f"  open it          http://{rest.server}/clusters/{NAME}/")
     say(f"  ask etcd         {cluster['etcdctl']}")
-    say(f"  stop the panel   {typed('stop')}  (members keep running)")
-    say(f"  delete it all    {typed('demo-clean')}")
+    say(f"  stop the panel   {format_invocation('stop')}  (members keep running)")
+    say(f"  delete it all    {format_invocation('demo-clean')}")
 
 
 HEADING = ("NAME", "ID", "STATUS", "ROLE", "ENDPOINT", "VERSION", "DB SIZE")
 
 
-def row(member: Json) -> tuple[str, ...]:
+def member_row(member: Json) -> tuple[str, ...]:
     size = member["db_size"]
     return (
         member["name"],

@@ -2,10 +2,10 @@
 
 import os
 
-VARIABLE = "PANEL_GATE"
+GATE_VARIABLE = "PANEL_GATE"
 
 
-class Gate:
+class StartupGate:
     """The launcher's end: a pipe whose end of file says "go on".
 
     It stays passable: a web process that is started again goes through at once.
@@ -21,12 +21,12 @@ class Gate:
         self.is_open = True
 
     def variables(self) -> dict[str, str]:
-        return {VARIABLE: str(self.readable)}
+        return {GATE_VARIABLE: str(self.readable)}
 
 
-def pass_through() -> None:
+def wait_for_gate() -> None:
     """The web process's end; without a launcher there is no gate."""
-    descriptor = os.environ.pop(VARIABLE, "")
+    descriptor = os.environ.pop(GATE_VARIABLE, "")
     if descriptor:
         os.read(int(descriptor), 1)
         os.close(int(descriptor))

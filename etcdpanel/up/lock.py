@@ -7,21 +7,21 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from etcdpanel.home import Home
-from etcdpanel.installation import typed
+from etcdpanel.installation import format_invocation
 from etcdpanel.up.console import LaunchError
 
-ANOTHER_PANEL = 3
+EXIT_ALREADY_RUNNING = 3
 
 
 @dataclass(frozen=True)
-class Holder:
+class LockHolder:
     """The panel that runs on a home."""
 
     pid: int
     address: str
 
 
-class Lock:
+class HomeLock:
     """The kernel frees it when its process dies, however that happens."""
 
     def __init__(self, home: Home, address: str) -> None:
@@ -31,8 +31,10 @@ class Lock:
             fcntl.flock(self.descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             os.close(self.descriptor)
-            raise LaunchError(taken(home), code=ANOTHER_PANEL) from None
-        content = json.dumps(asdict(Holder(os.getpid(), address)))
+            raise LaunchError(
+                already_running_message(home), code=EXIT_ALREADY_RUNNING
+            ) from None
+        content = json.dumps(asdict(LockHolder(os.getpid(), address)))
         os.ftruncate(self.descriptor, 0)
         os.pwrite(self.descriptor, content.encode(), 0)
 
@@ -45,7 +47,7 @@ def lock_file(home: Home) -> Path:
     return home.run / "lock"
 
 
-def holder(home: Home) -> Holder | None:
+def get_holder(home: Home) -> LockHolder | None:
     """Who holds it now; a file that nobody has locked says nothing."""
     try:
         descriptor = os.open(lock_file(home), os.O_RDWR)
@@ -54,25 +56,25 @@ def holder(home: Home) -> Holder | None:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        return read(descriptor)
+        return read_holder(descriptor)
     else:
         return None
     finally:
         os.close(descriptor)
 
 
-def read(descriptor: int) -> Holder:
+def read_holder(descriptor: int) -> LockHolder:
     try:
-        return Holder(**json.loads(os.pread(descriptor, 4096, 0)))
+        return LockHolder(**json.loads(os.pread(descriptor, 4096, 0)))
     except ValueError:
         # Locked a moment ago, not yet written.
-        return Holder(0, "an address not yet known")
+        return LockHolder(0, "an address not yet known")
 
 
-def taken(home: Home) -> str:
-    found = holder(home) or Holder(0, "an address not yet known")
+def already_running_message(home: Home) -> str:
+    found = get_holder(home) or LockHolder(0, "an address not yet known")
     return (
         f"Another panel runs on {home.path}: pid {found.pid}, {found.address}.\n"
-        f"Use that one, stop it with `{typed('stop')}`, or give this one its own home: "
-        f"ETCDPANEL_HOME=/another/folder ETCDPANEL_PORT=8001 {typed('run')}"
+        f"Use that one, stop it with `{format_invocation('stop')}`, or give this one its own home: "
+        f"ETCDPANEL_HOME=/another/folder ETCDPANEL_PORT=8001 {format_invocation('run')}"
     )

@@ -4,17 +4,17 @@ import socket
 
 from etcdpanel.home import Home
 from etcdpanel.up import broker
-from etcdpanel.up.child import Part, python
-from etcdpanel.up.gate import Gate
+from etcdpanel.up.child import ProcessSpec, python_command
+from etcdpanel.up.gate import StartupGate
 
 
-def broker_part(home: Home) -> Part:
-    return Part("broker", broker.configure(home), home.logs / "broker.log", 5)
+def broker_spec(home: Home) -> ProcessSpec:
+    return ProcessSpec("broker", broker.configure(home), home.logs / "broker.log", 5)
 
 
-def web_part(home: Home, listener: socket.socket, gate: Gate) -> Part:
+def web_spec(home: Home, listener: socket.socket, gate: StartupGate) -> ProcessSpec:
     """The socket is the parent's: while web restarts, browsers wait, no more."""
-    command = python(
+    command = python_command(
         *("-m", "uvicorn", "etcdpanel.asgi:application"),
         *("--fd", str(listener.fileno())),
         # Open streams would hold it for as long as their browsers look at them.
@@ -27,14 +27,16 @@ def web_part(home: Home, listener: socket.socket, gate: Gate) -> Part:
     )
     log = home.logs / "web.log"
     fds = (listener.fileno(), gate.readable)
-    return Part("web", command, log, 5, fds, gate.variables())
+    return ProcessSpec("web", command, log, 5, fds, gate.variables())
 
 
-def worker_part(home: Home) -> Part:
-    command = python("-m", "etcdpanel.worker")
+def worker_spec(home: Home) -> ProcessSpec:
+    command = python_command("-m", "etcdpanel.worker")
     # Longer than its soft shutdown.
-    return Part("worker", command, home.logs / "worker.log", 25)
+    return ProcessSpec("worker", command, home.logs / "worker.log", 25)
 
 
-def beat_part(home: Home) -> Part:
-    return Part("beat", python("-m", "etcdpanel.beat"), home.logs / "beat.log", 3)
+def beat_spec(home: Home) -> ProcessSpec:
+    return ProcessSpec(
+        "beat", python_command("-m", "etcdpanel.beat"), home.logs / "beat.log", 3
+    )

@@ -5,12 +5,12 @@ import subprocess
 
 from etcdpanel.home import ROOT, Home
 from etcdpanel.up import records
-from etcdpanel.up.child import last_lines, python
-from etcdpanel.up.console import BAD_SETTING, LaunchError
+from etcdpanel.up.child import last_lines, python_command
+from etcdpanel.up.console import EXIT_BAD_SETTING, LaunchError
 from etcdpanel.up.prepare import static_is_stale
 
 
-class Preparation:
+class PrepareRunner:
     """Two short-lived processes: on two cores the first start is a second faster."""
 
     def __init__(self, home: Home) -> None:
@@ -22,7 +22,7 @@ class Preparation:
     def start(self, task: str) -> subprocess.Popen[str]:
         with self.log.open("ab") as log:
             return subprocess.Popen(  # noqa: S603  # our own command
-                python("-m", "etcdpanel.up.prepare", task, "--json"),
+                python_command("-m", "etcdpanel.up.prepare", task, "--json"),
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=log,
@@ -48,8 +48,8 @@ class Preparation:
         """What `prepare` says about the first admin."""
         output, _ = self.database.communicate()
         codes = {process.returncode for process in self.processes}
-        if BAD_SETTING in codes:
-            raise LaunchError(last_lines(self.log, 1)[0], code=BAD_SETTING)
+        if EXIT_BAD_SETTING in codes:
+            raise LaunchError(last_lines(self.log, 1)[0], code=EXIT_BAD_SETTING)
         if codes != {0}:
             raise LaunchError(
                 f"Preparing the panel failed. Last lines of {self.log}:",
@@ -58,9 +58,9 @@ class Preparation:
         return dict(json.loads(output))
 
 
-def end_leftovers(home: Home) -> None:
+def stop_leftovers(home: Home) -> None:
     """Only a panel that was killed leaves its records."""
     if records.exist(home):
         subprocess.run(  # noqa: S603  # our own command
-            python("-m", "etcdpanel.up.leftovers"), cwd=ROOT, check=False
+            python_command("-m", "etcdpanel.up.leftovers"), cwd=ROOT, check=False
         )

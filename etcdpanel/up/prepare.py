@@ -17,12 +17,12 @@ from pathlib import Path
 from etcdpanel import env
 from etcdpanel import home as homes
 from etcdpanel.home import ROOT, Home, write_private
-from etcdpanel.up.console import BAD_SETTING, complain, say
+from etcdpanel.up.console import EXIT_BAD_SETTING, print_error, say
 
 ADMIN = "admin"
 
 
-def packages() -> str:
+def list_installed_packages() -> str:
     """Changes with the version of any package; nothing is imported for it."""
     django = importlib.util.find_spec("django")
     folder = Path(str(django and django.origin)).parent.parent
@@ -31,7 +31,7 @@ def packages() -> str:
 
 def static_version() -> str:
     """Changes when a static file may have changed: ours, or a package's."""
-    digest = hashlib.sha256(packages().encode())
+    digest = hashlib.sha256(list_installed_packages().encode())
     for path in sorted(ROOT.glob("clusters/**/static/**/*")):
         if path.is_file():
             found = path.stat()
@@ -59,7 +59,7 @@ def collect_static(home: Home) -> None:
 def packages_version() -> int:
     """Changes when a package may have brought something to migrate. SQLite keeps it in
     its file, so it goes with the data that it is about, and has room for 31 bits."""
-    digest = hashlib.sha256(packages().encode()).digest()
+    digest = hashlib.sha256(list_installed_packages().encode()).digest()
     return int.from_bytes(digest[:4]) >> 1
 
 
@@ -83,7 +83,7 @@ def database_is_ready(home: Home) -> bool:
     return version == packages_version() and is_migrated and bool(has_users)
 
 
-def note_version() -> None:
+def record_packages_version() -> None:
     from django.db import connection
 
     if connection.vendor == "sqlite":
@@ -100,7 +100,7 @@ def migrate() -> None:
     Host.make_first()
 
 
-def first_admin() -> dict[str, str]:
+def create_first_admin() -> dict[str, str]:
     """Made when there is no user at all, and never changed afterwards."""
     from django.contrib.auth import get_user_model
 
@@ -118,20 +118,20 @@ def main(tasks: list[str]) -> None:
     home = homes.from_environment()
     home.create()
     if "static" in tasks and static_is_stale(home):
-        set_up()
+        setup_django()
         collect_static(home)
     if "database" in tasks:
-        tell(prepare_database(home), as_json="--json" in tasks)
+        report_admin(prepare_database(home), as_json="--json" in tasks)
 
 
 def prepare_database(home: Home) -> dict[str, str]:
     """What there is to tell of the first admin."""
     if database_is_ready(home):
         return {}
-    set_up()
+    setup_django()
     migrate()
-    admin = first_admin()
-    note_version()
+    admin = create_first_admin()
+    record_packages_version()
     return admin
 
 
@@ -142,18 +142,18 @@ def check_settings() -> None:
     try:
         importlib.import_module("etcdpanel.settings")
     except ImproperlyConfigured as error:
-        complain(str(error))
-        sys.exit(BAD_SETTING)
+        print_error(str(error))
+        sys.exit(EXIT_BAD_SETTING)
 
 
-def set_up() -> None:
+def setup_django() -> None:
     import django
 
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     django.setup()
 
 
-def tell(admin: dict[str, str], *, as_json: bool) -> None:
+def report_admin(admin: dict[str, str], *, as_json: bool) -> None:
     """To the launcher, or to a person who reads the log of a container."""
     if as_json:
         say(json.dumps(admin))

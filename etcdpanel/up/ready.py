@@ -5,15 +5,15 @@ import threading
 from collections.abc import Callable
 from typing import Self
 
-from etcdpanel.up.wake import Wake
+from etcdpanel.up.wake import WakeupPipe
 
-PAUSE = 0.02
+POLL_SECONDS = 0.02
 
 
-class Readiness:
+class ReadinessCheck:
     """Asks in a thread until the answer is yes, and then wakes the loop."""
 
-    def __init__(self, wake: Wake, asks: Callable[[], bool]) -> None:
+    def __init__(self, wake: WakeupPipe, asks: Callable[[], bool]) -> None:
         self.wake = wake
         self.check = asks
         self.ready = threading.Event()
@@ -26,7 +26,7 @@ class Readiness:
                 self.ready.set()
                 self.wake.notify()
                 return
-            self.canceled.wait(PAUSE)
+            self.canceled.wait(POLL_SECONDS)
 
     def __call__(self) -> bool:
         return self.ready.is_set()
@@ -38,7 +38,7 @@ class Readiness:
         self.canceled.set()
 
 
-def healthy(host: str, port: int) -> bool:
+def is_web_healthy(host: str, port: int) -> bool:
     """Without an HTTP client, which would stay in the parent's memory.
 
     The system answers for 0.0.0.0 and ::, which mean every address, on loopback.

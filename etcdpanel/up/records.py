@@ -13,14 +13,14 @@ from etcdpanel import home as homes
 from etcdpanel.home import Home
 
 # Between the note and the process's own start time.
-TOLERANCE = 5.0
+START_TOLERANCE_SECONDS = 5.0
 # Stopped in this order: last the broker, so that the worker can hand back what
 # it holds.
-ORDER = ("web", "beat", "worker", "broker")
+STOP_ORDER = ("web", "beat", "worker", "broker")
 
 
 @dataclass(frozen=True)
-class Record:
+class ProcessRecord:
     """One process that this panel started."""
 
     name: str
@@ -36,7 +36,7 @@ def write(home: Home, pids: dict[str, int]) -> None:
     known = {(record.name, record.pid): record for record in read(home)}
     now = time.time()
     records = [
-        known.get((name, pid), Record(name, pid, now))
+        known.get((name, pid), ProcessRecord(name, pid, now))
         for name, pid in pids.items()
         if pid
     ]
@@ -44,10 +44,10 @@ def write(home: Home, pids: dict[str, int]) -> None:
     homes.write_private(records_file(home), content)
 
 
-def read(home: Home) -> list[Record]:
+def read(home: Home) -> list[ProcessRecord]:
     try:
         rows = json.loads(records_file(home).read_text(encoding="utf-8"))
-        return [Record(**row) for row in rows]
+        return [ProcessRecord(**row) for row in rows]
     except (OSError, ValueError, TypeError):
         return []
 
@@ -56,5 +56,5 @@ def exist(home: Home) -> bool:
     return records_file(home).exists()
 
 
-def forget(home: Home) -> None:
+def clear(home: Home) -> None:
     records_file(home).unlink(missing_ok=True)

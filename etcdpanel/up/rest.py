@@ -22,7 +22,7 @@ class ProblemError(LaunchError):
         super().__init__("\n".join(filter(None, [told, problem.get("advice")])))
 
 
-class Rest:
+class ApiClient:
     """A connection a call: the panel may restart in between."""
 
     def __init__(self, address: str, token: str) -> None:
@@ -61,13 +61,13 @@ class Rest:
             raise LaunchError(f"The panel does not answer: {error}") from error
         finally:
             wire.close()
-        found = as_json(told)
+        found = parse_body(told)
         if answer.status >= http.HTTPStatus.BAD_REQUEST:
             raise ProblemError(answer.status, found)
         return found
 
 
-def as_json(content: bytes) -> Json:
+def parse_body(content: bytes) -> Json:
     try:
         found = json.loads(content)
     except ValueError:

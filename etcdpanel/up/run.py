@@ -8,28 +8,28 @@ from typing import Any
 from etcdpanel import env
 from etcdpanel import home as homes
 from etcdpanel.home import Home
-from etcdpanel.installation import typed
+from etcdpanel.installation import format_invocation
 from etcdpanel.up import broker, listener, parts
 from etcdpanel.up.child import last_lines
-from etcdpanel.up.console import LaunchError, complain, say
-from etcdpanel.up.gate import Gate
+from etcdpanel.up.console import LaunchError, print_error, say
+from etcdpanel.up.gate import StartupGate
 from etcdpanel.up.listener import LOOPBACK
-from etcdpanel.up.lock import Lock
-from etcdpanel.up.preparation import Preparation, end_leftovers
-from etcdpanel.up.ready import Readiness, healthy
+from etcdpanel.up.lock import HomeLock
+from etcdpanel.up.preparation import PrepareRunner, stop_leftovers
+from etcdpanel.up.ready import ReadinessCheck, is_web_healthy
 from etcdpanel.up.supervisor import Supervisor
-from etcdpanel.up.wake import Wake
+from etcdpanel.up.wake import WakeupPipe
 
-NOT_READY = 5
+EXIT_NOT_READY = 5
 PREPARE_SECONDS = 300.0
 BROKER_SECONDS = 10.0
 READY_SECONDS = 60.0
 # Before it answered once: more tries will not help.
-DEATHS = 3
+MAX_STARTUP_CRASHES = 3
 
 
 @dataclass(frozen=True)
-class Started:
+class StartupInfo:
     """What there is to tell about a panel that answers."""
 
     address: str
@@ -38,61 +38,61 @@ class Started:
     password: str
 
 
-class Launch:
+class Launcher:
     """One run of the panel, step by step."""
 
     def __init__(self) -> None:
         self.home = homes.from_environment()
         self.bind = env.text("ETCDPANEL_BIND", default="127.0.0.1")
         self.port = env.integer("ETCDPANEL_PORT", default=8000, least=1, most=65535)
-        self.address = listener.address(self.bind, self.port)
-        self.lock = Lock(self.home, self.address)
-        end_leftovers(self.home)
+        self.address = listener.local_url(self.bind, self.port)
+        self.lock = HomeLock(self.home, self.address)
+        stop_leftovers(self.home)
         self.listener = listener.listen(self.bind, self.port)
-        self.gate = Gate()
-        self.wake = Wake()
+        self.gate = StartupGate()
+        self.wake = WakeupPipe()
         self.supervisor = Supervisor(self.home, self.wake)
 
-    def start(self) -> Started:
+    def start(self) -> StartupInfo:
         if not env.secret("ETCDPANEL_REDIS_URL"):
             self.start_broker()
-        self.supervisor.start(parts.web_part(self.home, self.listener, self.gate))
+        self.supervisor.start(parts.web_spec(self.home, self.listener, self.gate))
         self.supervisor.unsupervised.add("web")
         admin = self.prepare()
         self.supervisor.unsupervised.clear()
         self.gate.open()
-        self.supervisor.start(parts.worker_part(self.home))
+        self.supervisor.start(parts.worker_spec(self.home))
         self.await_web()
         # Nothing waits for it yet, and a small machine starts two at a time.
-        self.supervisor.start(parts.beat_part(self.home))
-        return Started(
+        self.supervisor.start(parts.beat_spec(self.home))
+        return StartupInfo(
             address=self.address,
-            tunnel=listener.tunnel(self.bind, self.port),
+            tunnel=listener.ssh_tunnel_command(self.bind, self.port),
             user=admin.get("created", ""),
             password=admin.get("password", ""),
         )
 
     def start_broker(self) -> None:
-        self.supervisor.start(parts.broker_part(self.home))
+        self.supervisor.start(parts.broker_spec(self.home))
         if self.wait_for_broker():
             return
         self.raise_if_stopped()
         # Its port was taken meanwhile, or it cannot read what it kept: only doorbells,
         # and the sweep needs none.
         self.supervisor.children["broker"].kill()
-        away = broker.set_aside(self.home)
-        self.supervisor.start(parts.broker_part(self.home))
+        away = broker.quarantine_data(self.home)
+        self.supervisor.start(parts.broker_spec(self.home))
         if not self.wait_for_broker():
             raise self.startup_error("broker", "The embedded broker did not start.")
         if away is not None:
-            complain(f"The broker could not read its file; it was moved to {away}.")
+            print_error(f"The broker could not read its file; it was moved to {away}.")
 
     def wait_for_broker(self) -> bool:
-        with Readiness(self.wake, lambda: broker.answers(self.home)) as ready:
+        with ReadinessCheck(self.wake, lambda: broker.is_ready(self.home)) as ready:
             return self.supervisor.run_until(ready, BROKER_SECONDS)
 
     def prepare(self) -> dict[str, str]:
-        preparation = Preparation(self.home)
+        preparation = PrepareRunner(self.home)
         try:
             self.supervisor.run_until(preparation.is_finished, PREPARE_SECONDS)
         finally:
@@ -103,9 +103,9 @@ class Launch:
     def await_web(self) -> None:
         address = self.listener.getsockname()[:2]
         web = self.supervisor.children["web"]
-        with Readiness(self.wake, lambda: healthy(*address)) as ready:
+        with ReadinessCheck(self.wake, lambda: is_web_healthy(*address)) as ready:
             self.supervisor.run_until(
-                lambda: ready() or web.crash_count >= DEATHS, READY_SECONDS
+                lambda: ready() or web.crash_count >= MAX_STARTUP_CRASHES, READY_SECONDS
             )
             if ready():
                 return
@@ -120,7 +120,7 @@ class Launch:
         log = self.supervisor.children[name].spec.log
         return LaunchError(
             f"{sentence} Last lines of {log}:",
-            code=NOT_READY,
+            code=EXIT_NOT_READY,
             evidence=last_lines(log, 15),
         )
 
@@ -132,29 +132,29 @@ class Launch:
 
 def run(report_to: int | None = None) -> None:
     """In the foreground; with `report_to`, for another process that waits for it."""
-    launch = Launch()
+    launch = Launcher()
     try:
         started = launch.start()
         if report_to is None:
-            greet(started, launch)
+            print_banner(started, launch)
         else:
-            report(started, report_to)
+            send_startup_info(started, report_to)
         launch.supervisor.run_forever()
     finally:
         launch.stop()
     say("The panel has stopped. Members keep running.")
 
 
-def report(started: Started, descriptor: int) -> None:
+def send_startup_info(started: StartupInfo, descriptor: int) -> None:
     """The password goes through a pipe, for logs are kept."""
     with os.fdopen(descriptor, "w", encoding="utf-8") as pipe:
         json.dump(asdict(started), pipe)
 
 
-def greet(started: Started, launch: Launch) -> None:
+def print_banner(started: StartupInfo, launch: Launcher) -> None:
     say(f"\netcdpanel answers at {started.address}")
-    tell_login(asdict(started))
-    tell_home(launch.home)
+    print_login(asdict(started))
+    print_home(launch.home)
     if launch.bind not in LOOPBACK:
         say(
             f"  It listens on {launch.bind} without TLS: others on the network can read"
@@ -163,17 +163,19 @@ def greet(started: Started, launch: Launch) -> None:
     say("Ctrl-C stops the panel; members keep running.\n")
 
 
-def tell_home(home: Home) -> None:
+def print_home(home: Home) -> None:
     say(f"  home   {home.path} (logs in {home.logs})")
 
 
-def tell_login(started: dict[str, Any]) -> None:
+def print_login(started: dict[str, Any]) -> None:
     """A generated password is told once: only a digest of it is kept."""
     if started["password"]:
         say(f"  login  {started['user']} / {started['password']}  (shown only now)")
     elif started["user"]:
         say(f"  login  {started['user']}, with ETCDPANEL_ADMIN_PASSWORD")
     else:
-        say(f"  login  as before. Forgotten? {typed('changepassword admin')}")
+        say(
+            f"  login  as before. Forgotten? {format_invocation('changepassword admin')}"
+        )
     if started["tunnel"]:
         say(f"  from another machine:  {started['tunnel']}")

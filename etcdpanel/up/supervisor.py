@@ -6,30 +6,30 @@ from pathlib import Path
 
 from etcdpanel.home import Home
 from etcdpanel.up import records
-from etcdpanel.up.child import Child, Part, last_lines, rotate
-from etcdpanel.up.console import complain
-from etcdpanel.up.wake import Wake
+from etcdpanel.up.child import ChildProcess, ProcessSpec, last_lines, rotate_log
+from etcdpanel.up.console import print_error
+from etcdpanel.up.wake import WakeupPipe
 
 # Longer than the hard time limit of a task: busy is not stuck.
-SILENCE = 120.0
-LOOK_EVERY = 30.0
-NOTE_AGAIN = 2.0
+HEARTBEAT_TIMEOUT = 120.0
+CHECK_SECONDS = 30.0
+RECORD_RETRY_SECONDS = 2.0
 
 
 class Supervisor:
     """The parent's loop. Order of `parts` is the order of starting."""
 
-    def __init__(self, home: Home, wake: Wake) -> None:
+    def __init__(self, home: Home, wake: WakeupPipe) -> None:
         self.home = home
         self.wake = wake
-        self.children: dict[str, Child] = {}
-        self.heartbeat = Pulse(home.worker_heartbeat)
+        self.children: dict[str, ChildProcess] = {}
+        self.heartbeat = HeartbeatMonitor(home.worker_heartbeat)
         # Not looked after yet: what keeps one from starting is told elsewhere.
         self.unsupervised: set[str] = set()
         self.is_recorded = True
 
-    def start(self, part: Part) -> None:
-        child = self.children[part.name] = Child(part)
+    def start(self, part: ProcessSpec) -> None:
+        child = self.children[part.name] = ChildProcess(part)
         child.start()
         self.record_children()
 
@@ -44,7 +44,7 @@ class Supervisor:
             )
         except OSError as error:
             if self.is_recorded:
-                complain(f"Could not record the panel's processes: {error}")
+                print_error(f"Could not record the panel's processes: {error}")
             self.is_recorded = False
         else:
             self.is_recorded = True
@@ -64,49 +64,55 @@ class Supervisor:
 
     def check_children(self) -> float:
         """Start again what died; how long until there is something to do."""
-        pause = LOOK_EVERY
+        pause = CHECK_SECONDS
         watched = [c for n, c in self.children.items() if n not in self.unsupervised]
         for child in watched:
             if sentence := child.poll_exit():
                 self.report_exit(child, sentence)
             pause = min(pause, self.restart_if_due(child))
-            rotate(child.spec.log)
+            rotate_log(child.spec.log)
         self.restart_stuck_worker()
         if not self.is_recorded:
             self.record_children()
-            pause = min(pause, NOTE_AGAIN)
+            pause = min(pause, RECORD_RETRY_SECONDS)
         return pause
 
-    def restart_if_due(self, child: Child) -> float:
+    def restart_if_due(self, child: ChildProcess) -> float:
         if child.process is not None:
-            return LOOK_EVERY
+            return CHECK_SECONDS
         left = child.restart_at - time.monotonic()
         if left > 0:
             return left
         child.start()
         self.record_children()
-        return LOOK_EVERY
+        return CHECK_SECONDS
 
     @staticmethod
-    def report_exit(child: Child, sentence: str) -> None:
+    def report_exit(child: ChildProcess, sentence: str) -> None:
         log = child.spec.log
         last = "".join(f"\n  | {line[:160]}" for line in last_lines(log, 3))
-        complain(f"{child.spec.name} {sentence}. Log: {log}{last}")
+        print_error(f"{child.spec.name} {sentence}. Log: {log}{last}")
 
     def restart_stuck_worker(self) -> None:
         """One that lives but takes no message; the sweep comes every 5 s."""
         worker = self.children.get("worker")
         if worker is None or worker.process is None or not self.is_scheduler_settled():
             return
-        if self.heartbeat.seconds_idle(since=worker.started) > SILENCE:
-            complain(f"worker took no task for {SILENCE:.0f} s; restarting it")
+        if self.heartbeat.seconds_idle(since=worker.started) > HEARTBEAT_TIMEOUT:
+            print_error(
+                f"worker took no task for {HEARTBEAT_TIMEOUT:.0f} s; restarting it"
+            )
             worker.kill()
             worker.start()
             self.record_children()
 
     def is_scheduler_settled(self) -> bool:
         beat = self.children.get("beat")
-        return bool(beat and beat.process and time.monotonic() - beat.started > SILENCE)
+        return bool(
+            beat
+            and beat.process
+            and time.monotonic() - beat.started > HEARTBEAT_TIMEOUT
+        )
 
     def stop(self, after: dict[str, Callable[[], None]]) -> None:
         """In order; `after` says what to do once a part has stopped.
@@ -114,13 +120,13 @@ class Supervisor:
         Asked once more, for instance by a second Ctrl-C, it stops waiting.
         """
         patience = max(self.wake.stop_requests, 1)
-        for name in records.ORDER:
+        for name in records.STOP_ORDER:
             if name in self.children:
                 self.stop_one(self.children[name], patience)
             after.get(name, lambda: None)()
-        records.forget(self.home)
+        records.clear(self.home)
 
-    def stop_one(self, child: Child, patience: int) -> None:
+    def stop_one(self, child: ChildProcess, patience: int) -> None:
         if child.process is None:
             return
         child.process.terminate()
@@ -133,7 +139,7 @@ class Supervisor:
         child.kill()
 
 
-class Pulse:
+class HeartbeatMonitor:
     """How long the worker's pulse file has not changed, on a clock that does not
     jump: the file's own time cannot be compared with ours."""
 

@@ -5,10 +5,10 @@ import select
 import signal
 from types import FrameType
 
-STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
-class Wake:
+class WakeupPipe:
     """Turns signals into the end of a wait, so that nothing polls."""
 
     def __init__(self) -> None:
@@ -17,7 +17,7 @@ class Wake:
         os.set_blocking(self.readable, False)
         os.set_blocking(self.writable, False)
         signal.set_wakeup_fd(self.writable, warn_on_full_buffer=False)
-        for number in STOPS:
+        for number in STOP_SIGNALS:
             signal.signal(number, self._count)
         # Python wakes the pipe only for signals that have a handler.
         signal.signal(signal.SIGCHLD, lambda *_: None)

@@ -93,23 +93,23 @@ def test_of_ten_deletes_at_once_one_is_done(delete, docker):
 
 def test_hands_off_is_a_change_of_the_definition(ann, docker):
     cluster_row()
-    changed = actions.set_hands_off(asker(ann), "a", hands_off=True, generation=1)
+    changed = actions.set_repair_paused(asker(ann), "a", hands_off=True, generation=1)
     assert (changed.hands_off, changed.generation) == (True, 2)
-    changed = actions.set_hands_off(asker(ann), "a", hands_off=False)
+    changed = actions.set_repair_paused(asker(ann), "a", hands_off=False)
     assert (changed.hands_off, changed.generation) == (False, 3)
 
 
 def test_hands_off_of_an_older_form_is_refused(ann, docker):
     cluster_row(generation=2)
     with pytest.raises(ConflictError) as error:
-        actions.set_hands_off(asker(ann), "a", hands_off=True, generation=1)
+        actions.set_repair_paused(asker(ann), "a", hands_off=True, generation=1)
     assert error.value.code == "stale_form"
     assert not Cluster.objects.get().hands_off
 
 
 def test_hands_off_of_nothing_is_refused(ann):
     with pytest.raises(NotFoundError):
-        actions.set_hands_off(asker(ann), "gone", hands_off=True)
+        actions.set_repair_paused(asker(ann), "gone", hands_off=True)
 
 
 @pytest.mark.django_db(transaction=True)
@@ -117,7 +117,7 @@ def test_of_many_forms_of_one_generation_one_changes_the_cluster(ann, docker):
     cluster_row()
 
     def change(_):
-        return actions.set_hands_off(asker(ann), "a", hands_off=True, generation=1)
+        return actions.set_repair_paused(asker(ann), "a", hands_off=True, generation=1)
 
     outcomes = at_once(6, change)
     assert sum(isinstance(one, Cluster) for one in outcomes) == 1
@@ -130,13 +130,13 @@ def test_a_delete_that_meets_the_end_of_another_finds_no_cluster(
     delete, docker, monkeypatch
 ):
     cluster_row()
-    refuse_old = asked.refuse_old
+    refuse_old = asked.require_generation
 
     def then_it_goes(cluster, generation):
         refuse_old(cluster, generation)
         Cluster.objects.filter(pk=cluster.pk).delete()
 
-    monkeypatch.setattr(asked, "refuse_old", then_it_goes)
+    monkeypatch.setattr(asked, "require_generation", then_it_goes)
     with pytest.raises(NotFoundError):
         delete()
     assert not Operation.objects.exists()
@@ -148,5 +148,5 @@ def test_a_delete_that_meets_the_end_of_a_cancel_that_left_all_is_a_delete(
     cluster_row()
     running = operation_row(cancel_requested_at=timezone.now())
     end(Operation.objects.get(pk=running.pk), "cancelled")
-    monkeypatch.setattr(asked, "active_operation", lambda name: running)
+    monkeypatch.setattr(asked, "get_active_operation", lambda name: running)
     assert (delete().kind, Cluster.objects.count()) == ("delete", 1)

@@ -9,7 +9,7 @@ from clusters.models import Host
 from clusters.models.operation import Via
 from tests import builders
 
-SHELL = actions.Asker(user=None, via=Via.COMMAND)
+SHELL = actions.Actor(user=None, via=Via.COMMAND)
 FIRST, SECOND = builders.facts(engine_id="one"), builders.facts(engine_id="two")
 
 
@@ -21,15 +21,15 @@ def docker(db):
 
 
 def test_the_first_engine_that_is_seen_is_the_one_from_then_on(docker):
-    watch._remember_engine(docker, FIRST)
+    watch._store_engine_id(docker, FIRST)
     assert Host.objects.get().engine_id == "one"
 
 
 def test_an_accepted_engine_is_taken_at_the_next_look(docker):
-    watch._remember_engine(docker, FIRST)
+    watch._store_engine_id(docker, FIRST)
     actions.accept_engine(SHELL, "docker")
     assert Host.objects.get().engine_id == ""
-    watch._remember_engine(Host.objects.get(), SECOND)
+    watch._store_engine_id(Host.objects.get(), SECOND)
     assert Host.objects.get().engine_id == "two"
 
 
@@ -39,8 +39,8 @@ def test_a_host_that_is_not_there_can_not_accept(db):
 
 
 def test_who_was_disabled_accepts_nothing(docker, ann):
-    watch._remember_engine(docker, FIRST)
+    watch._store_engine_id(docker, FIRST)
     ann.is_active = False
     with pytest.raises(PanelError):
-        actions.accept_engine(actions.Asker(user=ann, via=Via.REST), "docker")
+        actions.accept_engine(actions.Actor(user=ann, via=Via.REST), "docker")
     assert Host.objects.get().engine_id == "one"

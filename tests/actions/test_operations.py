@@ -5,12 +5,12 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import ConflictError, NotFoundError, SpecError
 from clusters.models import Cluster, Operation
-from clusters.models.operation import ACTIVE, State
+from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import asker, cluster_row, end, operation_row
 from tests.racing import at_once
 
 pytestmark = pytest.mark.django_db
-OVER = sorted(set(State.values) - set(ACTIVE))
+OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 UNFINISHED = sorted(set(OVER) - {"succeeded"})
 
 
@@ -31,7 +31,7 @@ def conflict(ask):
 # Cancel
 
 
-@pytest.mark.parametrize("state", ACTIVE)
+@pytest.mark.parametrize("state", ACTIVE_STATES)
 def test_to_cancel_is_to_ask_for_an_end(state, ann):
     asked = cancel(operation_row(state=state), ann)
     assert asked.state == state
@@ -116,7 +116,7 @@ def test_a_delete_is_asked_for_again(docker):
     assert retry(operation_row(kind="delete", state="failed")).kind == "delete"
 
 
-@pytest.mark.parametrize("state", ["succeeded", *ACTIVE])
+@pytest.mark.parametrize("state", ["succeeded", *ACTIVE_STATES])
 def test_only_what_did_not_succeed_can_be_retried(state):
     error = conflict(lambda: retry(operation_row(state=state)))
     assert error.code == "nothing_to_retry"

@@ -153,7 +153,7 @@ def test_the_name_of_another_cluster_deletes_neither(delete, docker):
 
 def test_what_would_be_gone_is_listed_before_the_name_is_typed(docker):
     cluster_row()
-    gone = queries.removal_of("a")
+    gone = queries.preview_removal("a")
     assert [member.instance for member in gone.members] == [
         "a-etcd1",
         "a-etcd2",

@@ -43,27 +43,27 @@ def hang(monkeypatch):
 
 @pytest.fixture
 def impatient(monkeypatch):
-    monkeypatch.setattr(ringing, "PATIENCE_SECONDS", 0.01)
+    monkeypatch.setattr(ringing, "SEND_TIMEOUT_SECONDS", 0.01)
 
 
 @pytest.fixture
 def patient(monkeypatch):
-    monkeypatch.setattr(ringing, "PATIENCE_SECONDS", 60.0)
+    monkeypatch.setattr(ringing, "SEND_TIMEOUT_SECONDS", 60.0)
 
 
 def test_a_broker_that_is_well_has_the_message_when_the_asker_is_answered(
     patient, hang
 ):
     bell = hang()
-    ringing._ring("watch_store", 7)
+    ringing._enqueue("watch_store", 7)
     assert bell.sent_tasks == [("clusters.tasks.watch_store", "7")]
 
 
 def test_a_dead_broker_is_no_fault_of_the_asker(patient, hang):
     bell = hang(OperationalError("dead"))
-    for _ in range(3 * ringing.MOST_HANDS):
-        ringing._ring("watch_store", 7)
-    assert len(bell.sent_tasks) == 3 * ringing.MOST_HANDS
+    for _ in range(3 * ringing.MAX_SENDER_THREADS):
+        ringing._enqueue("watch_store", 7)
+    assert len(bell.sent_tasks) == 3 * ringing.MAX_SENDER_THREADS
 
 
 def test_a_broker_that_hangs_holds_no_asker_and_few_threads(impatient, hang):
@@ -71,20 +71,20 @@ def test_a_broker_that_hangs_holds_no_asker_and_few_threads(impatient, hang):
     bell.hangs.clear()
     began, before = time.monotonic(), threading.active_count()
     for _ in range(20):
-        ringing._ring("watch_store", 7)
+        ringing._enqueue("watch_store", 7)
     assert time.monotonic() - began < 5
-    until(lambda: len(bell.sent_tasks) == ringing.MOST_HANDS)
-    assert threading.active_count() <= before + ringing.MOST_HANDS
+    until(lambda: len(bell.sent_tasks) == ringing.MAX_SENDER_THREADS)
+    assert threading.active_count() <= before + ringing.MAX_SENDER_THREADS
     bell.hangs.set()
-    for _ in range(ringing.MOST_HANDS):  # each hand is free again
-        assert ringing._hands.acquire(timeout=60)
-    for _ in range(ringing.MOST_HANDS):
-        ringing._hands.release()
+    for _ in range(ringing.MAX_SENDER_THREADS):  # each hand is free again
+        assert ringing._sender_slots.acquire(timeout=60)
+    for _ in range(ringing.MAX_SENDER_THREADS):
+        ringing._sender_slots.release()
 
 
 def test_each_task_that_is_called_by_name_is_there(patient, hang, monkeypatch):
     bell = hang()
-    monkeypatch.setattr(ringing.wakeup, "announce", lambda subject: None)
+    monkeypatch.setattr(ringing.wakeup, "notify_new_lines", lambda subject: None)
     rings = [value for name, value in vars(ringing).items() if name.startswith("ring_")]
     for ring in rings:
         ring(*(["7"] if signature(ring).parameters else []))

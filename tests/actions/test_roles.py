@@ -8,11 +8,11 @@ import pytest
 
 from clusters import actions
 from clusters.actions.declared import ActionCall
-from clusters.actions.users import restrict
+from clusters.actions.users import set_viewer
 from clusters.core.errors import PanelError
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Restriction
-from clusters.models.roles import UserRole, only_looks, role_of
+from clusters.models.roles import UserRole, is_viewer, role_of
 from tests.builders import asker
 
 pytestmark = pytest.mark.django_db
@@ -47,7 +47,7 @@ HELPERS = {
 
 @pytest.fixture
 def looker(ann):
-    restrict(ann, looks=True)
+    set_viewer(ann, looks=True)
     return ann
 
 
@@ -105,12 +105,12 @@ def taken(node):
 
 def test_a_user_without_a_restriction_may_change(ann):
     assert role_of(ann) == UserRole.OPERATOR
-    assert not only_looks(ann)
+    assert not is_viewer(ann)
 
 
 def test_a_restriction_comes_and_goes(looker):
     assert role_of(looker) == UserRole.VIEWER
-    restrict(looker, looks=False)
+    set_viewer(looker, looks=False)
     assert role_of(looker) == UserRole.OPERATOR
 
 
@@ -120,4 +120,4 @@ def test_a_superuser_is_never_restricted(ann):
     ann.save()
     Restriction.objects.create(user=ann)
     assert role_of(ann) == UserRole.SUPERUSER
-    assert not only_looks(ann)
+    assert not is_viewer(ann)

@@ -247,7 +247,7 @@ def test_what_is_not_there_can_not_be_changed_looked_at_or_deleted(ann):
     who = asker(ann)
     for ask in (
         lambda: actions.change_store(who, "x", anonymous=True),
-        lambda: actions.look_at_store(who, "x"),
+        lambda: actions.check_store(who, "x"),
         lambda: actions.delete_store(who, "x", confirm="x"),
     ):
         with pytest.raises(NotFoundError) as error:

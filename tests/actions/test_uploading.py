@@ -5,7 +5,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.core.observed import HostFacts
-from clusters.engine.shelf import Shelf
+from clusters.engine.shelf import SnapshotCatalog
 from clusters.models import Observation, Operation, Snapshot
 from clusters.snapshots.folder import SnapshotFolder
 from tests import builders
@@ -40,7 +40,7 @@ def test_its_manifest_is_what_the_file_says(upload, line):
 
 def test_the_workers_look_at_the_folder_keeps_it(upload, home):
     row = upload(sample())
-    Shelf(SnapshotFolder(home / "snapshots"), 1 << 40).maintain()
+    SnapshotCatalog(SnapshotFolder(home / "snapshots"), 1 << 40).maintain()
     assert Snapshot.objects.get() == row
 
 
@@ -141,7 +141,7 @@ def test_it_is_tried_without_a_cluster_and_again(upload, ann, local):
     has(local, "3.7.4")
     row = upload(sample())
     asker = builders.asker(ann)
-    tried = actions.prove_snapshot(asker, row.pk)
+    tried = actions.verify_snapshot(asker, row.pk)
     assert (tried.cluster, tried.cluster_name) == (None, "uploaded")
     Operation.objects.filter(pk=tried.pk).update(state="failed")
     again = actions.retry_operation(asker, tried.pk)

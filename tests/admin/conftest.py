@@ -15,7 +15,7 @@ from clusters.core.request import ClusterRequest
 from clusters.models import Cluster, Host, Observation
 from clusters.models.operation import Via
 
-ASKER = actions.Asker(user=None, via=Via.COMMAND)
+ASKER = actions.Actor(user=None, via=Via.COMMAND)
 LIST = reverse("admin:clusters_cluster_changelist")
 ADD = reverse("admin:clusters_cluster_add")
 

@@ -46,7 +46,7 @@ def test_hands_off_is_set_through_the_desk(root, idle):
 
 def test_an_old_form_is_refused_with_what_differs(root, idle):
     cluster = idle()
-    actions.set_hands_off(ASKER, "a", hands_off=True)
+    actions.set_repair_paused(ASKER, "a", hands_off=True)
     page = root.post(change_url(cluster), seen_generation=1)
     assert page.status == 200
     assert "changed since this form was opened" in page.non_field_error
@@ -58,7 +58,7 @@ def test_an_old_form_is_refused_with_what_differs(root, idle):
 
 def test_saving_once_more_after_the_difference_was_shown_is_meant(root, idle):
     cluster = idle()
-    actions.set_hands_off(ASKER, "a", hands_off=True)
+    actions.set_repair_paused(ASKER, "a", hands_off=True)
     page = root.post(change_url(cluster), seen_generation=1)
     seen = page.value_of("seen_generation")
     assert root.post(change_url(cluster), seen_generation=seen).redirect_url

@@ -57,7 +57,7 @@ def test_no_name_at_all_does_nothing(root, idle):
 
 def test_a_cluster_that_changed_meanwhile_is_not_deleted(root, idle):
     cluster = idle()
-    actions.set_hands_off(ASKER, "a", hands_off=True)
+    actions.set_repair_paused(ASKER, "a", hands_off=True)
     page = root.post(delete_url(cluster), **typed(cluster))
     assert any("changed since" in words for _, words in page.told)
     assert page.value_of(f"generation_{cluster.pk}") == "2"

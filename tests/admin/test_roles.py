@@ -11,7 +11,7 @@ from django.test import RequestFactory
 from django.urls import reverse
 
 from clusters.models import ApiToken, Cluster, DiscoveryToken, Restriction
-from clusters.models.roles import only_looks
+from clusters.models.roles import is_viewer
 from tests.admin.conftest import Staff
 
 SITE = sorted(admin.site._registry, key=lambda model: model.__name__)
@@ -104,19 +104,19 @@ def saved(root, user, **changes):
 def test_the_role_is_set_in_the_form_of_a_user(root, ann):
     page, found = saved(root, ann, only_looks="on")
     assert page.status == 302
-    assert only_looks(found)
+    assert is_viewer(found)
     shown = root.get(reverse("admin:auth_user_change", args=[ann.pk])).html
     assert re.search(r'<input [^>]*name="only_looks"[^>]* checked', shown)
     _, found = saved(root, ann)
-    assert not only_looks(found)
+    assert not is_viewer(found)
 
 
 def test_a_new_user_may_change_as_ever(root):
     words = {"password1": LONG, "password2": LONG, "usable_password": "true"}
     root.post(reverse("admin:auth_user_add"), username="new", **words)
-    assert not only_looks(User.objects.get(username="new"))
+    assert not is_viewer(User.objects.get(username="new"))
     root.post(reverse("admin:auth_user_add"), username="eye", only_looks="on", **words)
-    assert only_looks(User.objects.get(username="eye"))
+    assert is_viewer(User.objects.get(username="eye"))
     assert "Viewer" in root.get(LIST).text
 
 

@@ -91,7 +91,7 @@ def create(host, user):
 
     def write(name="a", **wanted):
         request = ClusterRequest(name=name, hosts=("local",), **wanted)
-        asker = actions.Asker(user=user, via=Via.REST)
+        asker = actions.Actor(user=user, via=Via.REST)
         return Log(actions.create_cluster(asker, request))
 
     return write

@@ -6,7 +6,7 @@ from django.utils import timezone
 
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
-from clusters.models.event import Line
+from clusters.models.event import LogLine
 
 
 class Log:
@@ -19,7 +19,9 @@ class Log:
 
     def write(self, *words):
         """Append lines as the engine does: numbered under the operation's lock."""
-        lines = [Line(code="said", text=say("{words}", words=each)) for each in words]
+        lines = [
+            LogLine(code="said", text=say("{words}", words=each)) for each in words
+        ]
         with transaction.atomic():
             rows = Operation.objects.filter(pk=self.operation.pk)
             rows.update(last_event=F("last_event") + len(lines))

@@ -68,7 +68,7 @@ class Broker(Served):
         return f"redis://127.0.0.1:{self.port}/0"
 
     def command(self):
-        return [broker.binary(), *self.flags, "--port", str(self.port)]
+        return [broker.find_binary(), *self.flags, "--port", str(self.port)]
 
 
 class Web(Served):

@@ -24,7 +24,7 @@ def worker(transactional_db, docker, monkeypatch):
         known = {"code": "login_refused", "text": words, "advice": None}
         trial.end("refused", {**known, "is_away": False})
 
-    monkeypatch.setattr("clusters.actions.logins.ring_login", settle)
+    monkeypatch.setattr("clusters.actions.logins.enqueue_credentials_test", settle)
 
 
 def put(api, **body):

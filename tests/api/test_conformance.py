@@ -11,7 +11,7 @@ from schemathesis.specs.openapi import checks
 
 from clusters.actions import discovery_tokens, logins
 from clusters.api import throttles
-from clusters.api.schema import openapi
+from clusters.api.schema import get_openapi_schema
 from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Store
 from tests.manifests import manifest
 from tests.sampling import chosen, is_sampled, is_whole, seed
@@ -31,7 +31,7 @@ CHECKS = (
     checks.response_schema_conformance,
 )
 
-described = schemathesis.openapi.from_dict(openapi())
+described = schemathesis.openapi.from_dict(get_openapi_schema())
 described.app = get_wsgi_application()
 
 bounded = settings(

@@ -19,8 +19,8 @@ from clusters.api.responses import (
     plans,
     transfers,
 )
-from clusters.api.schema import openapi
-from clusters.api.views.not_found import Nothing
+from clusters.api.schema import get_openapi_schema
+from clusters.api.views.not_found import NotFoundView
 from clusters.core.meeting import StoreAccess
 from clusters.core.request import ClusterRequest, DiscoveryRequest, StoreRequest
 from clusters.queries import checks as check_views
@@ -47,7 +47,7 @@ def test_the_description_is_valid(tmp_path):
 
 
 def test_every_address_is_described():
-    described = {re.sub(r"{\w+}", "<>", path) for path in openapi()["paths"]}
+    described = {re.sub(r"{\w+}", "<>", path) for path in get_openapi_schema()["paths"]}
     patterns = next(
         each.url_patterns
         for each in get_resolver().url_patterns
@@ -67,9 +67,9 @@ def test_every_address_is_described():
     [
         (clusters.ClusterRowAnswer, row_views.ClusterRow, ()),
         (clusters.ClusterAnswer, cluster_views.ClusterPage, ()),
-        (clusters.VerdictAnswer, row_views.VerdictView, ()),
-        (clusters.NextActAnswer, next_acts.NextAct, ()),
-        (clusters.MarkAnswer, row_views.Mark, ()),
+        (clusters.VerdictAnswer, row_views.HealthSummaryView, ()),
+        (clusters.NextActAnswer, next_acts.RecommendedActionView, ()),
+        (clusters.MarkAnswer, row_views.AdvisoryView, ()),
         (clusters.MemberAnswer, member_views.MemberRow, ()),
         (operations.OperationRowAnswer, operation_views.OperationRow, ()),
         (operations.OperationAnswer, operation_views.OperationProgress, ()),
@@ -85,7 +85,7 @@ def test_every_address_is_described():
         (discovery.StoreAnswer, store_views.StorePage, ()),
         (discovery.TokenAnswer, token_views.TokenRow, ()),
         (discovery.RegistrationAnswer, token_views.RegistrationRow, ()),
-        (clusters.MeetingAnswer, cluster_views.MeetingView, ()),
+        (clusters.MeetingAnswer, cluster_views.DiscoveryView, ()),
         (clusters.ContainerAccessAnswer, cluster_views.ContainerAccess, ()),
         (
             transfers.ImportAnswer,
@@ -137,7 +137,7 @@ def test_what_is_left_out_of_a_body_is_what_a_request_leaves_out():
 
 
 def test_every_call_describes_its_problems():
-    for path, calls in openapi()["paths"].items():
+    for path, calls in get_openapi_schema()["paths"].items():
         for method, call in calls.items():
             answers = call["responses"]
             assert {"400", "401", "406", "500", "503"} <= answers.keys(), path
@@ -170,9 +170,9 @@ def test_people_read_it_as_a_page_without_scripts(user):
 
     page = answer.content.decode().replace("<wbr>", "")
     assert answer.status_code == 200
-    for path in openapi()["paths"]:
+    for path in get_openapi_schema()["paths"]:
         assert path in page
-    for name in openapi()["components"]["schemas"]:
+    for name in get_openapi_schema()["components"]["schemas"]:
         assert f'id="shape-{name}"' in page
     assert "cluster_token" in page
     anchors = set(re.findall(r'href="#([^"]+)"', page))
@@ -196,4 +196,4 @@ def test_the_guide_names_no_address_that_is_not_there():
         some_id = "00000000-0000-4000-8000-000000000000"
         real = path.replace("{name}", "shop").replace("$ID", some_id)
         view = resolve(f"/api/v1{real}").func.view_class
-        assert view is not Nothing, path
+        assert view is not NotFoundView, path

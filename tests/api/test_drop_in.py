@@ -39,13 +39,13 @@ def everybody(store):
 @pytest.fixture
 def worker(store, monkeypatch):
     """Writes tokens into the store, in a thread, until the test is over."""
-    monkeypatch.setattr(discovery_tokens, "LONGEST_WAIT", 60.0)
+    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
     stop = Event()
 
     def work():
         while not stop.wait(0.02):
             for pk in DiscoveryToken.objects.filter(state="asked").values_list("pk"):
-                token_writing.settle(*pk)
+                token_writing.process_token(*pk)
         connection.close()
 
     thread = Thread(target=work)
@@ -57,7 +57,7 @@ def worker(store, monkeypatch):
 
 @pytest.fixture
 def nobody_works(monkeypatch):
-    monkeypatch.setattr(discovery_tokens, "LONGEST_WAIT", 0.0)
+    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
 
 
 def bearer(token):

@@ -1,6 +1,6 @@
 import pytest
 
-from clusters.api.stream_cache import MOST_KEPT, Looks
+from clusters.api.stream_cache import MAX_CACHED, PollCache
 
 pytestmark = pytest.mark.django_db
 
@@ -12,7 +12,7 @@ def log(create):
 
 @pytest.fixture
 def looks():
-    return Looks()
+    return PollCache()
 
 
 def key(log, language="en", after=0):
@@ -53,7 +53,7 @@ def test_steps_are_written_once_for_all(log, looks):
 
 def test_old_looks_are_let_go(log, looks):
     first = looks.poll(key(log), None)
-    for after in range(1, MOST_KEPT + 1):
+    for after in range(1, MAX_CACHED + 1):
         looks.poll(key(log, after=after), None)
     assert looks.get_since(key(log), first.began) is None
-    assert looks.get_since(key(log, after=MOST_KEPT), first.began) is not None
+    assert looks.get_since(key(log, after=MAX_CACHED), first.began) is not None

@@ -5,8 +5,8 @@ import uuid
 import pytest
 from django.urls import resolve
 
-from clusters.api.schema import openapi
-from clusters.api.views.not_found import Nothing
+from clusters.api.schema import get_openapi_schema
+from clusters.api.views.not_found import NotFoundView
 from clusters.core.old_names import OLD_ROUTES
 from tests import builders
 
@@ -22,11 +22,11 @@ def test_both_paths_reach_the_same_view_with_the_same_arguments(old):
     first, second = (resolve(f"/api/v1/{path.format(**SAMPLES)}") for path in paths)
 
     assert (first.func, first.kwargs) == (second.func, second.kwargs)
-    assert first.func.view_class is not Nothing
+    assert first.func.view_class is not NotFoundView
 
 
 def test_exactly_the_old_paths_are_deprecated():
-    paths = openapi()["paths"]
+    paths = get_openapi_schema()["paths"]
     flags = {
         path.removeprefix("/api/v1/"): {c.get("deprecated") for c in calls.values()}
         for path, calls in paths.items()

@@ -52,9 +52,9 @@ def lonely_web(django_db_setup, django_db_blocker):
 def bell(broker, monkeypatch):
     """What this process announces reaches the broker."""
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
-    wakeup._begin_anew()
+    wakeup._reset_after_fork()
     yield
-    wakeup._begin_anew()
+    wakeup._reset_after_fork()
 
 
 @pytest.fixture
@@ -77,12 +77,12 @@ def write_and_ring(log, count, pause):
     """Be the worker: lines in bursts, then the end."""
     for number in range(count):
         log.write(*(f"line {number}.{n}" for n in range(random.choice((1, 1, 3)))))
-        wakeup.announce(log.id)
+        wakeup.notify_new_lines(log.id)
         if pause:
             wait(random.random() * pause)
     log.write("the last")
     log.end()
-    wakeup.announce(log.id)
+    wakeup.notify_new_lines(log.id)
 
 
 def read_to(events, kind):
@@ -132,7 +132,9 @@ def test_what_is_over_is_not_looked_at_once_more(log, monkeypatch):
     log.end()
 
     async def read():
-        return [part async for part in stream.lines(log.operation.pk, 0, Always())]
+        return [
+            part async for part in stream.stream_events(log.operation.pk, 0, Always())
+        ]
 
     began = time.monotonic()
     parts = asyncio.run(read())
@@ -203,7 +205,7 @@ def latencies(web, log, token, count):
                 wait(0.01 + random.random() * 0.02)
                 number = log.write("line")
                 written[number] = time.monotonic()
-                wakeup.announce(log.id)
+                wakeup.notify_new_lines(log.id)
 
         last = 2 + count
         _, told = in_threads(write, lambda: opened.until(last))
@@ -231,13 +233,13 @@ def test_progress_is_told_when_a_step_changes_and_not_for_a_line(web, log, token
         events = iter(opened)
         told = read_to(events, "progress")
         log.write("only a line")
-        wakeup.announce(log.id)
+        wakeup.notify_new_lines(log.id)
         told += read_to(events, "line")
         log.step(0, state="running")
-        wakeup.announce(log.id)
+        wakeup.notify_new_lines(log.id)
         told += read_to(events, "progress")
         log.end("failed")
-        wakeup.announce(log.id)
+        wakeup.notify_new_lines(log.id)
         told += events
 
     progress = [each.content for each in told if each.kind == "progress"]
@@ -268,14 +270,14 @@ def test_without_a_broker_every_line_comes_all_the_same(lonely_web, log, token):
 def test_a_broker_that_goes_and_comes_loses_nothing(log, token, monkeypatch):
     broker = Broker().start()
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
-    wakeup._begin_anew()
+    wakeup._reset_after_fork()
     web = Web(broker.url).start()
     try:
         with web.stream(log, token) as opened:
             opened.until(1)
             broker.stop()
             number = log.write("while it is away")
-            wakeup.announce(log.id)
+            wakeup.notify_new_lines(log.id)
             told = opened.until(number)
             assert told[-1].number == number
 
@@ -286,14 +288,14 @@ def test_a_broker_that_goes_and_comes_loses_nothing(log, token, monkeypatch):
     finally:
         web.stop()
         broker.stop()
-        wakeup._begin_anew()
+        wakeup._reset_after_fork()
 
 
 def _fast(opened, log):
     """Does a line come by the bell, sooner than by a look?"""
     number = log.write("is it back?")
     began = time.monotonic()
-    wakeup.announce(log.id)
+    wakeup.notify_new_lines(log.id)
     opened.until(number)
     return time.monotonic() - began < 0.5
 
@@ -398,11 +400,11 @@ def test_a_stream_ends_at_once_when_its_reader_goes(web, log, token):
 
 def test_in_silence_a_comment_keeps_the_line_open(log, monkeypatch):
     monkeypatch.setattr(stream, "PING_SECONDS", 0.2)
-    monkeypatch.setattr(stream, "LOOK_WITHOUT_BELL_SECONDS", 0.1)
+    monkeypatch.setattr(stream, "POLL_WITHOUT_BROKER_SECONDS", 0.1)
 
     async def read():
         parts = []
-        opened = stream.lines(log.operation.pk, 0, Always())
+        opened = stream.stream_events(log.operation.pk, 0, Always())
         async for part in opened:
             parts.append(part)
             if part.startswith(b":"):
@@ -430,7 +432,7 @@ def test_asking_for_the_headers_alone_opens_no_stream(api, log):
 
 
 def test_streams_beyond_all_bounds_are_put_off(api, log, monkeypatch):
-    monkeypatch.setattr("clusters.api.events.MOST_STREAMS", 0)
+    monkeypatch.setattr("clusters.api.events.MAX_STREAMS", 0)
 
     answer = api.get(f"{log.path}/events/", Accept="text/event-stream")
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from etcdpanel.up.console import complain, say
+from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
     backups,
@@ -58,7 +58,7 @@ def main() -> int:
     outcomes, left_out = [], []
     before = machine.facts()
     for name in asked.figures:
-        complain(f"{name} …")
+        print_error(f"{name} …")
         try:
             outcomes += FIGURES[name](asked.pairs)
         except (pytest.skip.Exception, pytest.fail.Exception) as missing:

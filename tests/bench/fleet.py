@@ -146,7 +146,7 @@ def _seed_page_data(hosts, pairs, members) -> None:
     from django.utils import timezone
 
     from clusters.core.health import MemberStatus
-    from clusters.core.verdict import MemberNow, verdict
+    from clusters.core.verdict import MemberHealth, summarize_health
     from clusters.models import Observation, PortLease
     from tests import builders
 
@@ -157,10 +157,10 @@ def _seed_page_data(hosts, pairs, members) -> None:
     )
     later = timezone.now() + timedelta(days=1)  # no worker keeps them fresh
     serving = [
-        MemberNow(name=f"etcd{n + 1}", status=MemberStatus.STARTED, serves=True)
+        MemberHealth(name=f"etcd{n + 1}", status=MemberStatus.STARTED, serves=True)
         for n in range(SIZE)
     ]
-    healthy = verdict(serving).as_json() | {"serving": SIZE, "db_size": 20_480}
+    healthy = summarize_health(serving).as_json() | {"serving": SIZE, "db_size": 20_480}
     usable = builders.facts(repository=builders.REPOSITORY).as_json()
     specs = {cluster.pk: spec for cluster, spec in pairs}
     rows = [Observation(host=host, status="usable", facts=usable) for host in hosts]

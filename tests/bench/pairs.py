@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from etcdpanel.up.console import complain
+from etcdpanel.up.console import print_error
 
 RESAMPLES = 2000
 
@@ -43,7 +43,7 @@ def in_turn(
         parts = {**a[1], **{f"{name} (reference)": v for name, v in b[1].items()}}
         pair = Pair(ours=a[0], theirs=b[0], parts=parts, load=os.getloadavg()[0])
         pairs.append(pair)
-        complain(
+        print_error(
             f"  pair {number + 1}: {pair.ours:.3f} s / {pair.theirs:.3f} s"
             f" = {pair.ratio:.2f}  load {pair.load:.1f}"
         )

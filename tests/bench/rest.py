@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from etcdpanel.up.rest import Rest
+from etcdpanel.up.rest import ApiClient
 
 PATIENCE = 120.0
 
@@ -19,7 +19,7 @@ class Door:
     def __init__(self, port: int, token: str) -> None:
         self.port = port
         self.token = token
-        self.rest = Rest(f"http://127.0.0.1:{port}", token)
+        self.rest = ApiClient(f"http://127.0.0.1:{port}", token)
 
     def usable_host(self, name: str) -> dict[str, Any]:
         """The host, once the worker has looked at it."""

@@ -13,7 +13,7 @@ import psycopg
 import redis
 
 from etcdpanel.home import ROOT
-from etcdpanel.up.child import FRUGAL, kill_group
+from etcdpanel.up.child import LOW_MEMORY_ENV, kill_group
 from tests import parts
 from tests.bench.panel import running, scratch
 from tests.bench.rest import Door
@@ -29,7 +29,7 @@ class Second:
     """One more worker in the environment of a panel."""
 
     def __init__(self, panel: Panel) -> None:
-        self.environment = {**panel.environment, **FRUGAL}
+        self.environment = {**panel.environment, **LOW_MEMORY_ENV}
         self.log = panel.home.logs / "second.log"
         self.process: subprocess.Popen[bytes] | None = None
 

@@ -29,8 +29,8 @@ from clusters.engine import endings  # noqa: E402
 from clusters.engine.journal import Journal  # noqa: E402
 from clusters.engine.lease.owner import current_owner  # noqa: E402
 from clusters.models import Operation  # noqa: E402
-from clusters.models.event import Line  # noqa: E402
-from clusters.models.operation import Kind, State, Via  # noqa: E402
+from clusters.models.event import LogLine  # noqa: E402
+from clusters.models.operation import OperationKind, OperationState, Via  # noqa: E402
 from etcdpanel.up.console import say as tell  # noqa: E402
 
 LEASE = timedelta(minutes=10)
@@ -47,10 +47,10 @@ def main(count: int) -> None:
     for number in range(count):
         pause.wait(random.uniform(*PAUSES))
         text = Text("line {number} of the bench", {"number": number})
-        journal.write([Line(code="bench", text=text)], noting(committed))
+        journal.write([LogLine(code="bench", text=text)], noting(committed))
     first = journal.operation.last_event + 1
     tell(json.dumps({first + n: at for n, at in enumerate(committed)}))
-    endings.settle(journal, None, {}, is_complete=True)
+    endings.apply_next_move(journal, None, {}, is_complete=True)
     # Whoever rings the bell would end with this process.
     sys.stdin.readline()
 
@@ -63,10 +63,10 @@ def noting(committed: list[float]):
 def claimed() -> Operation:
     """Running from its first moment, so that no worker takes it."""
     operation = Operation.objects.create(
-        kind=Kind.CREATE,
+        kind=OperationKind.CREATE,
         cluster_name="bench",
         via=Via.PANEL,
-        state=State.RUNNING,
+        state=OperationState.RUNNING,
         owner=current_owner(),
         fence=1,
         lease_until=Now() + LEASE,

@@ -4,7 +4,7 @@ from django.utils import timezone
 
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
-from clusters.models.event import Line
+from clusters.models.event import LogLine
 from tests import builders
 
 
@@ -31,7 +31,9 @@ class Running:
     def say(self, *texts, level="info"):
         self.operation.refresh_from_db()
         last = self.operation.last_event + len(texts)
-        lines = [Line(code="c", text=say("{t}", t=text), level=level) for text in texts]
+        lines = [
+            LogLine(code="c", text=say("{t}", t=text), level=level) for text in texts
+        ]
         Event.write(self.operation.pk, last, lines)
         self._write(last_event=last)
 

@@ -7,11 +7,11 @@ from django.utils import timezone, translation
 from playwright.sync_api import expect
 
 from clusters import queries
-from clusters.core.alarms import alarms
-from clusters.core.brief import brief
+from clusters.core.alarms import find_alarm_issues
+from clusters.core.brief import build_health_brief
 from clusters.core.health import MemberStatus
 from clusters.core.text import say
-from clusters.core.verdict import verdict
+from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from tests import builders
 
@@ -37,11 +37,11 @@ def look(cluster, statuses, serving, **said):
     }
     members, found = (
         builders.members_now(statuses, serving),
-        list(alarms(spec, reports)),
+        list(find_alarm_issues(spec, reports)),
     )
-    judged = verdict(members, found, restarts=False)
+    judged = summarize_health(members, found, restarts=False)
     facts = judged.as_json() | {
-        "brief": brief(judged, members, found, restarts=False).as_json(),
+        "brief": build_health_brief(judged, members, found, restarts=False).as_json(),
         "serving": serving,
         "db_size": 310_000_000,
     }

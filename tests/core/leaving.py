@@ -5,10 +5,10 @@ import os
 import subprocess
 
 from clusters.core.compose.reading import read_compose
-from clusters.core.compose.writing import compose_of
+from clusters.core.compose.writing import export_compose
 from clusters.core.container import DATA_DIR, network_aliases
 from clusters.core.flags import member_flags
-from clusters.queries.compose_text import read_text, write_text
+from clusters.queries.compose_text import dump_compose, load_compose
 from tests.builders import spec
 from tests.drivers.docker_world import REPOSITORY
 from tests.meeting.program import await_true
@@ -57,7 +57,7 @@ class Leaving:
             self.world.raw.remove_container(self.spec.instance(member))
 
     def write(self):
-        text = write_text(compose_of(self.spec))
+        text = dump_compose(export_compose(self.spec))
         self.file.write_text(text)
         return text
 
@@ -113,7 +113,9 @@ class Leaving:
         )
 
     def imported(self):
-        reading = read_compose(read_text(self.file.read_text()), name="b", version="")
+        reading = read_compose(
+            load_compose(self.file.read_text()), name="b", version=""
+        )
         assert reading.problems == ()
         return reading.request
 

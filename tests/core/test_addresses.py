@@ -9,7 +9,7 @@ from clusters.core.addresses import (
     address_problem,
     is_loopback,
     origin_of,
-    read_url,
+    parse_url,
     same_origin,
     url_problem,
 )
@@ -184,14 +184,14 @@ def test_the_corpus_is_large_enough_and_says_nothing_twice():
 
 @pytest.mark.parametrize("text", HOSTILE)
 def test_what_could_be_read_in_two_ways_is_refused_with_a_reason(text):
-    assert read_url(text) is None
+    assert parse_url(text) is None
     assert str(url_problem(text)).endswith(".")
 
 
 @pytest.mark.parametrize(("text", "address"), GOOD)
 def test_a_plain_address_is_read(text, address):
     assert url_problem(text) is None
-    assert read_url(text) == address
+    assert parse_url(text) == address
 
 
 @pytest.mark.parametrize(
@@ -257,4 +257,4 @@ def test_two_addresses_share_an_origin_or_not(one, other, same):
 @given(st.text(max_size=60))
 def test_whatever_is_typed_is_read_or_refused_and_never_both(text):
     for address in (text, f"http://{text}"):
-        assert (read_url(address) is None) is (url_problem(address) is not None)
+        assert (parse_url(address) is None) is (url_problem(address) is not None)

@@ -2,11 +2,11 @@
 
 import pytest
 
-from clusters.core.brief import brief
-from clusters.core.concern import Code, Concern
+from clusters.core.brief import build_health_brief
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.health import MemberStatus
 from clusters.core.text import say
-from clusters.core.verdict import MemberNow, verdict
+from clusters.core.verdict import MemberHealth, summarize_health
 from tests.builders import members_now
 
 STARTED, UNREACHABLE = MemberStatus.STARTED, MemberStatus.UNREACHABLE
@@ -14,12 +14,12 @@ STOPPED, LOST, LOOP = MemberStatus.UNSTARTED, MemberStatus.LOST, MemberStatus.CR
 
 
 def concern(code, **more):
-    return Concern(code=code, what=say("Something threatens it."), **more)
+    return HealthIssue(code=code, what=say("Something threatens it."), **more)
 
 
 def told(members, *concerns, restarts=True):
-    judged = verdict(members, concerns, restarts=restarts)
-    short = brief(judged, members, concerns, restarts=restarts)
+    judged = summarize_health(members, concerns, restarts=restarts)
+    short = build_health_brief(judged, members, concerns, restarts=restarts)
     return str(short.cause), str(short.act)
 
 
@@ -28,7 +28,7 @@ def words(statuses, serving, *concerns, restarts=True):
 
 
 def test_nothing_is_said_of_a_healthy_cluster():
-    login = concern(Code.AUTH_ON, is_threat=False)
+    login = concern(IssueCode.AUTH_ON, is_threat=False)
     assert words([STARTED] * 3, 3, login) == ("", "")
 
 
@@ -72,26 +72,28 @@ def test_many_members_are_counted():
 
 
 def test_a_threat_comes_before_a_member_that_is_down():
-    assert words([STARTED, STARTED, STOPPED], 2, concern(Code.NO_SPACE)) == (
+    assert words([STARTED, STARTED, STOPPED], 2, concern(IssueCode.NO_SPACE)) == (
         "No writes: the database is full; etcd3 stopped",
         "Compact and defragment, then disarm the alarm",
     )
 
 
 def test_without_a_quorum_its_members_come_first():
-    cause, _ = words([STARTED, STOPPED, STOPPED], 1, concern(Code.NO_SPACE))
+    cause, _ = words([STARTED, STOPPED, STOPPED], 1, concern(IssueCode.NO_SPACE))
     assert cause == "etcd2, etcd3 stopped"
 
 
 def test_a_stranger_at_a_port_is_told_once():
-    taken = MemberNow(name="etcd1", status=UNREACHABLE, is_port_taken=True)
-    assert told([taken], concern(Code.FOREIGN_PROCESS)) == (
+    taken = MemberHealth(name="etcd1", status=UNREACHABLE, is_port_taken=True)
+    assert told([taken], concern(IssueCode.FOREIGN_PROCESS)) == (
         "Another program answers at a member's port",
         "Stop that program",
     )
 
 
-@pytest.mark.parametrize("code", set(Code) - {Code.AUTH_ON, Code.LOGGED_IN})
+@pytest.mark.parametrize(
+    "code", set(IssueCode) - {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}
+)
 def test_every_threat_has_short_words(code):
     cause, act = words([STARTED] * 3, 3, concern(code))
     assert cause != "Something threatens it."

@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.bucket_addresses import parse_address
 from clusters.core.errors import SpecError
-from clusters.core.places import PlaceAddress
+from clusters.core.places import DestinationAddress
 
 EAST, WEST = "us-east-1", "eu-west-1"
 AWS_EAST, AWS_WEST = f"s3.{EAST}.amazonaws.com", f"s3.{WEST}.amazonaws.com"
@@ -46,20 +46,20 @@ SPACES = "fra1.digitaloceanspaces.com"
     ],
 )
 def test_an_address_is_read(address, given, server, region):
-    where = parse_address(PlaceAddress(address=address, **given))
+    where = parse_address(DestinationAddress(address=address, **given))
     assert (where.bucket, where.prefix) == ("bee", "etcd")
     assert (where.server, where.home_region) == (f"https://{server}", region)
     assert parse_address(where) == where
 
 
 def test_a_bucket_name_with_a_dot_goes_into_the_path():
-    where = parse_address(PlaceAddress(address=f"https://my.bee.{AWS_WEST}"))
+    where = parse_address(DestinationAddress(address=f"https://my.bee.{AWS_WEST}"))
     assert (where.bucket, where.server) == ("my.bee", f"https://{AWS_WEST}")
 
 
 @pytest.mark.parametrize("address", ["/mnt/nas/etcd ", "backups/etcd", ""])
 def test_other_addresses_are_unchanged(address):
-    assert parse_address(PlaceAddress(address=address)).address == address
+    assert parse_address(DestinationAddress(address=address)).address == address
 
 
 @pytest.mark.parametrize(
@@ -78,5 +78,5 @@ def test_other_addresses_are_unchanged(address):
 )
 def test_an_unclear_address_is_refused(address, endpoint, code):
     with pytest.raises(SpecError) as refused:
-        parse_address(PlaceAddress(address=address, endpoint=endpoint))
+        parse_address(DestinationAddress(address=address, endpoint=endpoint))
     assert [problem.code for problem in refused.value.problems] == [code]

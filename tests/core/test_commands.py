@@ -1,14 +1,14 @@
 import shlex
 from dataclasses import replace
 
-from clusters.core.commands import commands_of
-from clusters.core.meeting import Ticket
+from clusters.core.commands import export_commands
+from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
 from tests.builders import offer, processes, spec
 
 
 def lines(definition):
-    return [x for x in commands_of(definition) if not x.startswith("#")]
+    return [x for x in export_commands(definition) if not x.startswith("#")]
 
 
 def test_containers_are_made_with_their_network_and_volumes():
@@ -56,7 +56,7 @@ def test_a_network_that_is_there_is_not_made():
 
 def test_every_engine_has_its_own_lines():
     definition = spec(offer("one"), offer("two"), network="overlay")
-    hosts = [x for x in commands_of(definition) if x.startswith("# on ")]
+    hosts = [x for x in export_commands(definition) if x.startswith("# on ")]
     assert hosts == ["# on one:", "# on two:"]
 
 
@@ -76,7 +76,7 @@ def test_processes_are_plain_etcd_lines():
 def by_srv_records(dns, **ticket):
     definition = spec(size=1)
     members = tuple(replace(m, address="10.9.0.11") for m in definition.members)
-    found = Ticket(domain="a.test", dns=dns, subnet="10.9.0.0/24", **ticket)
+    found = DiscoveryConfig(domain="a.test", dns=dns, subnet="10.9.0.0/24", **ticket)
     mode = BootstrapMode.DNS_SRV
     return replace(definition, bootstrap=mode, ticket=found, members=members)
 

@@ -2,7 +2,12 @@
 
 import pytest
 
-from clusters.core.compatibility import grid, misfit, proxy_misfit, store_misfit
+from clusters.core.compatibility import (
+    check_mode_support,
+    check_proxy_support,
+    check_store_support,
+    compatibility_matrix,
+)
 from clusters.core.meeting import StoreProtocol
 from clusters.core.releases import Version
 from clusters.core.spec import BootstrapMode
@@ -50,7 +55,7 @@ REFUSED = {
 def cells(**given):
     return {
         (mode.value, f"{version.major}.{version.minor}"): found
-        for mode, version, found in grid(**given)
+        for mode, version, found in compatibility_matrix(**given)
     }
 
 
@@ -81,14 +86,14 @@ def test_with_tls_records_work_in_every_line():
 def test_what_came_with_a_line_begins_with_its_first_release(
     mode, last_bad, first_good
 ):
-    assert misfit(BootstrapMode(mode), Version.parse(last_bad)) is not None
-    assert misfit(BootstrapMode(mode), Version.parse(first_good)) is None
+    assert check_mode_support(BootstrapMode(mode), Version.parse(last_bad)) is not None
+    assert check_mode_support(BootstrapMode(mode), Version.parse(first_good)) is None
 
 
 @pytest.mark.parametrize("mode", [V2, PUBLIC])
 def test_what_left_with_a_line_is_there_until_its_last_release(mode):
-    assert misfit(BootstrapMode(mode), Version.parse("3.6.99")) is None
-    assert misfit(BootstrapMode(mode), Version.parse("3.7.0")) is not None
+    assert check_mode_support(BootstrapMode(mode), Version.parse("3.6.99")) is None
+    assert check_mode_support(BootstrapMode(mode), Version.parse("3.7.0")) is not None
 
 
 @pytest.mark.parametrize(
@@ -104,7 +109,7 @@ def test_what_left_with_a_line_is_there_until_its_last_release(mode):
     ],
 )
 def test_a_store_of_v2_is_an_older_etcd_and_one_of_v3_any(protocol, version, code):
-    found = store_misfit(StoreProtocol(protocol), Version.parse(version))
+    found = check_store_support(StoreProtocol(protocol), Version.parse(version))
     assert (found and found.code) == code
 
 
@@ -122,5 +127,5 @@ def test_a_store_of_v2_is_an_older_etcd_and_one_of_v3_any(protocol, version, cod
     ],
 )
 def test_members_beyond_the_size_are_proxies_of_older_releases(mode, version, code):
-    found = proxy_misfit(BootstrapMode(mode), Version.parse(version))
+    found = check_proxy_support(BootstrapMode(mode), Version.parse(version))
     assert (found and found.code) == code

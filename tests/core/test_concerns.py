@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.belonging import Heard, sort_out
-from clusters.core.concerns import concerns
+from clusters.core.belonging import CheckedReports, check_cluster_ids
+from clusters.core.concerns import find_health_issues
 from clusters.core.observed import MemberReport
-from clusters.core.reached import Reached
+from clusters.core.reached import RevisionWatermark
 from tests.builders import processes, report, reports, silence, spec
 
 MIB = 1024**2
@@ -19,7 +19,9 @@ ALL = f"{SECOND},{THIRD},{FIRST}"
 
 
 def told(said, spec=SPEC, found_id=0):
-    return concerns(spec, Heard(reports=said, found_id=found_id), KNOWN)
+    return find_health_issues(
+        spec, CheckedReports(reports=said, found_id=found_id), KNOWN
+    )
 
 
 def each(spec=SPEC, **given):
@@ -112,33 +114,39 @@ def test_the_worst_comes_first_and_lines_ask_for_the_login():
 
 
 def test_a_member_that_runs_without_its_data_is_a_threat():
-    (found,) = concerns(SPEC, Heard(reports=reports(SPEC)), KNOWN, ["etcd2"])
+    (found,) = find_health_issues(
+        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, ["etcd2"]
+    )
     assert (found.code, found.is_threat) == ("data_removed", True)
     assert "The data of etcd2" in str(found.what)
 
 
 def test_data_that_went_back_are_a_threat_with_both_revisions():
-    fell = Reached(
+    fell = RevisionWatermark(
         revision=4711,
         seen_at="2026-03-01T14:03:59.5+00:00",
         fell_to=12,
         fell_at="2026-03-01T14:05:02.1+00:00",
     )
-    (found,) = concerns(SPEC, Heard(reports=reports(SPEC)), KNOWN, reached=fell)
+    (found,) = find_health_issues(
+        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, reached=fell
+    )
     assert (found.code, found.is_threat) == ("data_anew", True)
     assert str(found.what) == (
         "The data went back from revision 4711 (2026-03-01 14:03 UTC) to 12 "
         "(2026-03-01 14:05 UTC): it was reset or restored outside the panel."
     )
     accepted = fell.accepted()
-    assert not concerns(SPEC, Heard(reports=reports(SPEC)), KNOWN, reached=accepted)
+    assert not find_health_issues(
+        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, reached=accepted
+    )
 
 
 # Who answers
 
 
 def heard(said, own=(KNOWN,), running=("etcd1", "etcd2", "etcd3")):
-    return sort_out(SPEC, own, said, running)
+    return check_cluster_ids(SPEC, own, said, running)
 
 
 def stranger(name="etcd1", **given):

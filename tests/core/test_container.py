@@ -4,10 +4,15 @@ from dataclasses import fields, replace
 
 import pytest
 
-from clusters.core.commands import docker_run
-from clusters.core.compose.writing import service_of
-from clusters.core.container import BOUNDS, Bounds, Container, network_aliases
-from clusters.core.meeting import Ticket
+from clusters.core.commands import docker_run_args
+from clusters.core.compose.writing import build_service
+from clusters.core.container import (
+    DEFAULT_LIMITS,
+    Container,
+    ContainerLimits,
+    network_aliases,
+)
+from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
 from clusters.drivers.docker import recipe
 from tests.builders import spec
@@ -51,8 +56,8 @@ OTHER_BOUNDS = {
 }
 WRITERS = {
     "engine": lambda made: recipe.create_body(made, {}),
-    "docker run": docker_run,
-    "compose": lambda made: service_of(made, "data"),
+    "docker run": docker_run_args,
+    "compose": lambda made: build_service(made, "data"),
 }
 # The name of a container and of a network stand beside the body, the service, or are
 # Compose's own; a restart policy stands before the words of `docker run`.
@@ -75,9 +80,10 @@ def test_every_writer_writes_every_part(writer):
     }
     changed |= {
         field.name: replace(
-            MADE, bounds=replace(BOUNDS, **{field.name: OTHER_BOUNDS[field.name]})
+            MADE,
+            bounds=replace(DEFAULT_LIMITS, **{field.name: OTHER_BOUNDS[field.name]}),
         )
-        for field in fields(Bounds)
+        for field in fields(ContainerLimits)
     }
     left_out = {name for name, made in changed.items() if write(made) == write(MADE)}
     assert {(writer, name) for name in left_out} == {
@@ -87,7 +93,9 @@ def test_every_writer_writes_every_part(writer):
 
 def test_a_member_answers_to_its_name_that_of_its_zone_and_those_it_is_known_by():
     definition = replace(
-        spec(size=1), bootstrap=BootstrapMode.DNS_SRV, ticket=Ticket(domain="a.test")
+        spec(size=1),
+        bootstrap=BootstrapMode.DNS_SRV,
+        ticket=DiscoveryConfig(domain="a.test"),
     )
     member = replace(definition.members[0], aliases=("db", "etcd1.a.test"))
     assert network_aliases(definition, member) == ("etcd1", "etcd1.a.test", "db")

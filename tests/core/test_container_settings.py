@@ -4,13 +4,13 @@ import pytest
 
 from clusters.core.container_settings import (
     memory_bytes,
+    normalize_cpus,
+    normalize_memory,
     setting_problems,
-    tidy_cpus,
-    tidy_memory,
     with_settings,
 )
 from clusters.core.errors import SpecError
-from clusters.core.snapshots import like
+from clusters.core.snapshots import build_create_body
 from tests.builders import offer, offers, processes, request, spec
 
 GIB = 1024**3
@@ -31,11 +31,11 @@ MIB = 1024**2
     ],
 )
 def test_a_size_is_read_as_docker_reads_it(written, count, tidy):
-    assert (memory_bytes(written), tidy_memory(written)) == (count, tidy)
+    assert (memory_bytes(written), normalize_memory(written)) == (count, tidy)
 
 
 def test_the_same_number_is_always_written_alike():
-    assert [tidy_cpus(text) for text in ("2.0", "0.50", "x")] == ["2", "0.5", ""]
+    assert [normalize_cpus(text) for text in ("2.0", "0.50", "x")] == ["2", "0.5", ""]
 
 
 def refused(*hosts, **asked):
@@ -123,5 +123,5 @@ def test_another_image_must_have_the_release_that_runs(image, found):
 
 def test_a_snapshot_describes_a_cluster_with_the_same_containers():
     settings = {"memory": "1g", "cpus": "0.5", "labels": {"team": "storage"}}
-    assert settings.items() <= like(spec(**settings)).items()
-    assert not settings.keys() & like(spec()).keys()
+    assert settings.items() <= build_create_body(spec(**settings)).items()
+    assert not settings.keys() & build_create_body(spec()).keys()

@@ -2,8 +2,8 @@
 
 import pytest
 
-from clusters.core.default_host import best_host, with_host
-from clusters.core.drafting import draft
+from clusters.core.default_host import choose_default_host, with_default_host
+from clusters.core.drafting import build_spec
 from clusters.core.errors import SpecError
 from tests.builders import offer, offers, processes, request, unusable
 
@@ -24,11 +24,11 @@ BARE = request(hosts=())
     ],
 )
 def test_it_is_the_first_usable_one_and_containers_come_first(there, name):
-    assert best_host(there) == name
+    assert choose_default_host(there) == name
 
 
 def test_a_definition_has_all_members_there():
-    definition = draft(BARE, offers(processes("local"), offer("docker")))
+    definition = build_spec(BARE, offers(processes("local"), offer("docker")))
 
     assert {member.host for member in definition.members} == {"docker"}
 
@@ -36,14 +36,14 @@ def test_a_definition_has_all_members_there():
 def test_a_host_that_was_named_stays():
     asked = request(hosts=("local",))
 
-    assert with_host(asked, offers()) == asked
+    assert with_default_host(asked, offers()) == asked
 
 
 def test_without_a_usable_host_each_is_told_with_its_reason():
     there = offers(unusable("docker"), offer("far", facts=None))
 
     with pytest.raises(SpecError) as refused:
-        draft(BARE, there)
+        build_spec(BARE, there)
 
     found = [(p.field, p.code, str(p.text)) for p in refused.value.problems]
     assert found[0] == (
@@ -59,7 +59,7 @@ def test_without_a_usable_host_each_is_told_with_its_reason():
 
 def test_without_any_host_it_says_how_to_get_one():
     with pytest.raises(SpecError) as refused:
-        draft(BARE, {})
+        build_spec(BARE, {})
 
     assert refused.value.code == "host_missing"
     assert "Add one in the admin site." in str(refused.value)

@@ -6,9 +6,9 @@ import pytest
 
 from clusters.core.diagnosis import (
     ALL_CAUSES,
-    evidence,
-    explain,
-    explain_any,
+    explain_log,
+    explain_logs,
+    select_evidence,
     without_stacks,
 )
 
@@ -67,7 +67,7 @@ def line(level="fatal", **fields):
 def test_the_error_of_a_last_line_names_its_cause(error, code):
     misleading = line(msg="do not reuse discovery token; generate a new one")
     last = line(msg="discovery failed", error=error)
-    found = explain([line("info", msg="starting"), last, misleading])
+    found = explain_log([line("info", msg="starting"), last, misleading])
     assert found is not None
     assert code in found.code
     assert found.line == last
@@ -83,24 +83,24 @@ def test_the_error_of_a_last_line_names_its_cause(error, code):
     ],
 )
 def test_a_variable_that_is_ignored_is_named(words):
-    found = explain([words, line("info", msg="ready")])
+    found = explain_log([words, line("info", msg="ready")])
     assert found.code == "variable_unknown"
     assert "ETCD_NO_SUCH_THING" in str(found.cause)
 
 
 def test_nothing_is_made_up():
-    assert explain([]) is None
-    assert explain(["", "   "]) is None
-    assert explain([line("info", msg="ready to serve client requests")]) is None
-    assert explain(["{broken json", '{"no": "msg"}', "[1, 2]", "null"]) is None
+    assert explain_log([]) is None
+    assert explain_log(["", "   "]) is None
+    assert explain_log([line("info", msg="ready to serve client requests")]) is None
+    assert explain_log(["{broken json", '{"no": "msg"}', "[1, 2]", "null"]) is None
 
 
 def test_what_ended_an_earlier_run_does_not_count():
     old = line(error="listen tcp 127.0.0.1:1: bind: address already in use", msg="x")
     start = line("info", msg="Running: ", args=["etcd", "--name=found duplicate id"])
-    assert explain([old, start, line("info", msg="ready")]) is None
+    assert explain_log([old, start, line("info", msg="ready")]) is None
     new = line(error='couldn\'t find local name "b" in the …', msg="discovery failed")
-    assert explain([old, start, new]).code == "name_not_in_initial_cluster"
+    assert explain_log([old, start, new]).code == "name_not_in_initial_cluster"
 
 
 def test_the_last_word_counts_before_earlier_ones_and_before_warnings():
@@ -109,16 +109,16 @@ def test_the_last_word_counts_before_earlier_ones_and_before_warnings():
     )
     first = line(error="x has duplicate url", msg="failed")
     last = line(error="no space left on device", msg="failed")
-    assert explain([warning, first, last]).code == "disk_full"
+    assert explain_log([warning, first, last]).code == "disk_full"
 
 
 def test_time_that_an_engine_puts_before_a_line_does_not_hide_it():
     stamped = "2026-11-22T18:00:00Z " + line(msg="m", error="x has duplicate url")
-    assert explain([stamped]).code == "duplicate_peer_url"
+    assert explain_log([stamped]).code == "duplicate_peer_url"
 
 
 def test_a_panic_in_plain_text_is_read_too():
-    found = explain(
+    found = explain_log(
         ["panic: tocommit(12) is out of range [lastIndex(3)]", "goroutine 1"]
     )
     assert found.code == "data_damaged"
@@ -130,7 +130,7 @@ def test_registered_members_are_counted_for_people():
         msg="found peers from discovery server; waiting for more",
         **{"found-peers": 1, "needed-peers": 2},
     )
-    assert str(explain([waiting]).cause).startswith("Registered members: 1; 2 more")
+    assert str(explain_log([waiting]).cause).startswith("Registered members: 1; 2 more")
 
 
 def test_every_cause_has_a_code_words_and_advice():
@@ -144,7 +144,7 @@ def test_every_cause_has_a_code_words_and_advice():
 
 
 def test_values_of_a_message_survive_being_stored():
-    found = explain(
+    found = explain_log(
         [line(msg="m", error="listen tcp [::1]:1: bind: address already in use")]
     )
     stored = type(found.cause).from_json(found.cause.as_json())
@@ -162,8 +162,8 @@ def test_the_stack_of_a_panic_is_no_evidence_but_may_name_its_cause():
         "\tgo.etcd.io/etcd/server/v3@v3.5.36/etcdserver/raft.go:487 +0x77",
     ]
     assert without_stacks(told) == tuple(told[:3])
-    assert explain(told).code == "discovery_size_invalid"
-    assert explain(told).line == told[2]
+    assert explain_log(told).code == "discovery_size_invalid"
+    assert explain_log(told).line == told[2]
     again = line("info", msg="starting an etcd server")
     assert without_stacks([*told, again]) == (*told[:3], again)
 
@@ -171,8 +171,8 @@ def test_the_stack_of_a_panic_is_no_evidence_but_may_name_its_cause():
 def test_what_is_said_where_all_goes_well_too_counts_only_as_the_last_word():
     error = "error querying DNS SRV records for _etcd-server-ssl lookup …"
     warned = line("warn", msg="failed to resolve during SRV discovery", error=error)
-    assert explain([warned]) is None
-    assert explain([warned, line(msg="x", error=error)]).code == "srv_not_found"
+    assert explain_log([warned]) is None
+    assert explain_log([warned, line(msg="x", error=error)]).code == "srv_not_found"
 
 
 def dialled(words, address="h:1"):
@@ -186,25 +186,25 @@ def dialled(words, address="h:1"):
 def test_what_etcds_own_client_tries_again_is_not_why_a_member_ended():
     tried = dialled("x509: bad")
     ended = line(msg="discovery failed", error="discovery: cluster is full")
-    assert explain([ended, tried]).code == "discovery_full"
-    assert explain([tried]).code == "discovery_certificate_refused"
+    assert explain_log([ended, tried]).code == "discovery_full"
+    assert explain_log([tried]).code == "discovery_certificate_refused"
 
 
 def test_of_tries_at_one_address_the_last_says_how_it_is_now():
     """A store that dies while it is dialled resets; then nobody is there."""
     reset = dialled("error reading server preface: connection reset by peer")
     refused = dialled("dial tcp: connect: connection refused")
-    assert explain([reset]).code == "discovery_wants_tls"
-    assert explain([reset, refused]).code == "discovery_unreachable"
-    assert explain([refused, reset]).code == "discovery_wants_tls"
+    assert explain_log([reset]).code == "discovery_wants_tls"
+    assert explain_log([reset, refused]).code == "discovery_unreachable"
+    assert explain_log([refused, reset]).code == "discovery_wants_tls"
     elsewhere = dialled("dial tcp: connect: connection refused", "h:2")
-    assert explain([reset, elsewhere]).code == "discovery_wants_tls"
+    assert explain_log([reset, elsewhere]).code == "discovery_wants_tls"
 
 
 def test_an_older_client_names_both_ends_of_a_connection_that_was_reset():
     ends = "read tcp 127.0.0.1:50000->127.0.0.1:2379: read: "
     reset = f"error reading server preface: {ends}connection reset by peer"
-    assert explain([dialled(reset)]).code == "discovery_wants_tls"
+    assert explain_log([dialled(reset)]).code == "discovery_wants_tls"
 
 
 def ended_without_an_answer(token):
@@ -217,7 +217,7 @@ def ended_without_an_answer(token):
 
 
 def test_a_service_that_gives_no_answer_to_a_registration_broke_off():
-    found = explain(ended_without_an_answer("http://s/v2/keys/t"))
+    found = explain_log(ended_without_an_answer("http://s/v2/keys/t"))
     assert found.code == "discovery_broke_off"
     assert "context deadline exceeded" in str(found.cause)
 
@@ -225,25 +225,28 @@ def test_a_service_that_gives_no_answer_to_a_registration_broke_off():
 @pytest.mark.parametrize("token", ["", "t"])
 def test_a_login_without_an_answer_is_explained_by_why_the_store_was_not_reached(token):
     ended = ended_without_an_answer(token)
-    assert explain([dialled("x509: bad"), *ended]).code == (
+    assert explain_log([dialled("x509: bad"), *ended]).code == (
         "discovery_certificate_refused"
     )
     refused = dialled("dial tcp: connect: connection refused")
-    assert explain([refused, *ended]).code == "discovery_unreachable"
+    assert explain_log([refused, *ended]).code == "discovery_unreachable"
 
 
 def test_of_several_members_the_one_that_ended_says_why():
     waits = line("warn", msg="retry connecting to discovery service", url="http://s")
     ended = line(msg="discovery failed", error="discovery: cluster is full")
-    assert explain_any([[waits], [ended], []]).code == "discovery_full"
-    assert explain_any([[], [waits]]).code == "discovery_unreachable"
-    assert explain_any([[], []]) is None
+    assert explain_logs([[waits], [ended], []]).code == "discovery_full"
+    assert explain_logs([[], [waits]]).code == "discovery_unreachable"
+    assert explain_logs([[], []]) is None
 
 
 def test_evidence_is_the_last_lines_and_always_the_one_that_says_the_cause():
     first = line(msg="discovery failed", error="discovery: cluster is full")
     later = [line("info", msg=f"closing {number}") for number in range(60)]
-    shown = evidence([first, *later], explain([first, *later]))
+    shown = select_evidence([first, *later], explain_log([first, *later]))
     assert shown == (first, *later[-40:])
-    assert evidence([*later, first], explain([first])) == (*later[-39:], first)
-    assert evidence(later, None) == tuple(later[-40:])
+    assert select_evidence([*later, first], explain_log([first])) == (
+        *later[-39:],
+        first,
+    )
+    assert select_evidence(later, None) == tuple(later[-40:])

@@ -11,7 +11,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from clusters.core.diagnosis import explain
+from clusters.core.diagnosis import explain_log
 from tests import parts
 from tests.drivers.conftest import of_processes
 from tests.drivers.place import Site, cluster_of, until
@@ -71,7 +71,7 @@ class Run:
 
     def explained(self, **how):
         lines = self.lines(**how)
-        found = explain(lines)
+        found = explain_log(lines)
         assert found is not None, lines
         assert found.line in lines
         assert str(found.cause)
@@ -187,14 +187,14 @@ def test_a_data_folder_of_somebody_else(run):
             timeout=600,
             check=False,
         )
-    found = explain(done.stderr.splitlines())
+    found = explain_log(done.stderr.splitlines())
     assert found is not None, done.stderr
     assert found.code == "data_not_writable"
     assert str(data) in str(found.cause)
 
 
 def test_a_damaged_log_of_writes(run):
-    assert explain(run.lines(heard=serves)) is None  # a healthy start
+    assert explain_log(run.lines(heard=serves)) is None  # a healthy start
     (wal,) = run.folder.glob("data/member/wal/0*.wal")
     content = bytearray(wal.read_bytes())
     content[100] ^= 0xFF
@@ -217,7 +217,7 @@ def test_a_variable_that_this_version_ignores_is_not_taken_for_the_cause_of_an_e
 def test_an_old_discovery_service_that_does_not_answer(tmp_path, line):
     run = Run(line, tmp_path)
     url = f"http://127.0.0.1:{run.other}/v2/keys/token"
-    found = run.explained(discovery=url, initial_cluster=None, heard=explain)
+    found = run.explained(discovery=url, initial_cluster=None, heard=explain_log)
     assert found.code == "discovery_unreachable"
 
 
@@ -228,7 +228,7 @@ def test_a_discovery_store_that_does_not_answer(tmp_path):
         discovery_endpoints=f"http://127.0.0.1:{run.other}",
         discovery_request_timeout="1s",
         initial_cluster=None,
-        heard=explain,
+        heard=explain_log,
     )
     assert found.code == "discovery_unreachable"
 
@@ -247,7 +247,7 @@ def said(site, member):
 
 
 def explained(site, member):
-    return explain(said(site, member))
+    return explain_log(said(site, member))
 
 
 def test_a_member_that_lost_its_data(three):

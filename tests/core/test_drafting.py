@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.drafting import default_version, draft
+from clusters.core.drafting import build_spec, default_version
 from clusters.core.errors import SpecError
 from clusters.core.releases import NEWEST, Version
 from clusters.core.spec import HostKind
@@ -15,7 +15,7 @@ def ports(made):
 
 def refused(asked, *hosts):
     with pytest.raises(SpecError) as error:
-        draft(asked, offers(*hosts))
+        build_spec(asked, offers(*hosts))
     return [f"{problem.field}: {problem.code}" for problem in error.value.problems]
 
 

@@ -4,15 +4,15 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.belonging import Heard
-from clusters.core.drift import drift
+from clusters.core.belonging import CheckedReports
+from clusters.core.drift import describe_drift
 from clusters.core.observed import (
     HostFacts,
-    InstanceSeen,
     ListedMember,
     MemberReport,
     ObservedCluster,
     ObservedHost,
+    ObservedInstance,
     RunState,
 )
 from tests.builders import spec as build_spec
@@ -25,7 +25,7 @@ def spec():
 
 def instances(spec):
     return {
-        spec.instance(member): InstanceSeen(
+        spec.instance(member): ObservedInstance(
             id=member.name,
             name=spec.instance(member),
             state=RunState.RUNNING,
@@ -70,9 +70,13 @@ def reports(spec, extra=(), without=()):
 
 def lines(spec, there=None, said=None, *, known_id=0, found_id=0):
     there = instances(spec) if there is None else there
-    heard = Heard(reports=reports(spec) if said is None else said, found_id=found_id)
+    heard = CheckedReports(
+        reports=reports(spec) if said is None else said, found_id=found_id
+    )
     known_id = known_id or spec.predicted_cluster_id()
-    return [str(line) for line in drift(spec, seen(spec, there), heard, known_id)]
+    return [
+        str(line) for line in describe_drift(spec, seen(spec, there), heard, known_id)
+    ]
 
 
 def test_a_cluster_as_it_was_planned_has_no_drift(spec):

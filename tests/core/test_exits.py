@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.diagnosis.exits import how_ended, when_ended
+from clusters.core.diagnosis.exits import describe_exit, format_exit_time
 from clusters.core.observed import RunState
 from tests.builders import instance
 
@@ -35,18 +35,18 @@ def ended(**given):
     ],
 )
 def test_an_exit_code_that_says_more_than_a_number_is_translated(code, words):
-    assert str(how_ended(ended(exit_code=code))) == words
+    assert str(describe_exit(ended(exit_code=code))) == words
 
 
 def test_an_engine_knows_whether_memory_was_short():
     seen = ended(exit_code=137, is_out_of_memory=True)
-    assert str(how_ended(seen)) == (
+    assert str(describe_exit(seen)) == (
         "It was killed (SIGKILL) because it ran out of memory."
     )
 
 
 def test_the_moment_is_told_to_the_second():
-    assert when_ended(ended(ended_at="2026-01-02T03:04:05.678+00:00")) == (
+    assert format_exit_time(ended(ended_at="2026-01-02T03:04:05.678+00:00")) == (
         "2026-01-02 03:04:05"
     )
-    assert when_ended(ended()) == ""
+    assert format_exit_time(ended()) == ""

@@ -1,6 +1,6 @@
 import pytest
 
-from clusters.core.flags import member_flags, moved_flags
+from clusters.core.flags import member_flags, relocate_flag_paths
 from tests.builders import processes, spec
 
 BOOTSTRAP = ("--initial-cluster=etcd1=http://etcd1:2380", "--initial-cluster-state=new")
@@ -76,10 +76,10 @@ def test_paths_below_a_folder_that_has_moved_are_named_where_they_are():
         "--discovery-key=/old/instances/a-etcd1/discovery/key",
         "--discovery-cacert=/older/ca",
     )
-    assert moved_flags(made, "/old", "/a\\1/new") == (
+    assert relocate_flag_paths(made, "/old", "/a\\1/new") == (
         "--name=/old",
         "--data-dir=/a\\1/new/volumes/a-etcd1-data/data",
         "--discovery-key=/a\\1/new/instances/a-etcd1/discovery/key",
         "--discovery-cacert=/older/ca",
     )
-    assert moved_flags(made, "", "") == made
+    assert relocate_flag_paths(made, "", "") == made

@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.health import MemberStatus, formation, member_status
+from clusters.core.health import MemberStatus, check_formation, member_status
 from clusters.core.observed import MemberReport, RunState
 from clusters.core.outcome import Done, Failed, NotYet
 from tests.builders import instance, report, reports, silence, spec
@@ -15,7 +15,7 @@ STARTED = MemberStatus.STARTED
 
 
 def test_a_cluster_has_formed_when_every_member_serves_and_lists_the_others():
-    outcome = formation(SPEC, reports(SPEC))
+    outcome = check_formation(SPEC, reports(SPEC))
     assert isinstance(outcome, Done)
     assert str(outcome.message) == "3 of 3 members healthy; survives 1 more failure."
 
@@ -31,7 +31,7 @@ def test_a_cluster_has_formed_when_every_member_serves_and_lists_the_others():
     ids=["silent", "without a leader", "lists nobody", "lists too few"],
 )
 def test_a_cluster_waits_for_the_member_that_is_not_ready(less):
-    outcome = formation(SPEC, reports(SPEC, etcd2=less))
+    outcome = check_formation(SPEC, reports(SPEC, etcd2=less))
     assert isinstance(outcome, NotYet)
     assert str(outcome.why) == "2 of 3 serving; waiting for etcd2"
     assert outcome.progress == {"current": 2, "total": 3}
@@ -41,13 +41,16 @@ def test_a_cluster_waits_for_the_member_that_is_not_ready(less):
 def test_who_lacks_only_names_is_asked_again_sooner_than_who_does_not_serve():
     unlisted = reports(SPEC, etcd2=report(SPEC, "etcd2", members=()))
     leaderless = reports(SPEC, etcd2=report(SPEC, "etcd2", linearizable=False))
-    assert formation(SPEC, unlisted).retry_in < formation(SPEC, leaderless).retry_in
+    assert (
+        check_formation(SPEC, unlisted).retry_in
+        < check_formation(SPEC, leaderless).retry_in
+    )
 
 
 def test_a_member_that_does_not_know_its_own_name_yet_is_waited_for():
     listed = report(SPEC, "etcd1").members
     unnamed = (listed[0], listed[1], replace(listed[2], name=""))
-    outcome = formation(
+    outcome = check_formation(
         SPEC, reports(SPEC, etcd1=report(SPEC, "etcd1", members=unnamed))
     )
     assert isinstance(outcome, NotYet)
@@ -56,18 +59,18 @@ def test_a_member_that_does_not_know_its_own_name_yet_is_waited_for():
 def test_a_cluster_with_a_stranger_in_its_list_is_waited_for():
     stranger = replace(report(SPEC, "etcd1").members[0], id=7, name="stranger")
     more = report(SPEC, "etcd1", members=(*report(SPEC, "etcd1").members, stranger))
-    assert isinstance(formation(SPEC, reports(SPEC, etcd1=more)), NotYet)
+    assert isinstance(check_formation(SPEC, reports(SPEC, etcd1=more)), NotYet)
 
 
 def test_nothing_said_yet_is_no_failure():
-    outcome = formation(SPEC, {})
+    outcome = check_formation(SPEC, {})
     assert isinstance(outcome, NotYet)
     assert str(outcome.why) == "0 of 3 serving; waiting for etcd1, etcd2, etcd3"
 
 
 def test_another_member_id_than_predicted_is_a_failure_with_evidence():
     stranger = report(SPEC, "etcd2", member_id=0xABC, linearizable=False)
-    outcome = formation(SPEC, reports(SPEC, etcd2=stranger))
+    outcome = check_formation(SPEC, reports(SPEC, etcd2=stranger))
     assert isinstance(outcome, Failed)
     assert outcome.code == "identity_mismatch"
     assert str(outcome.why) == (
@@ -79,7 +82,7 @@ def test_another_member_id_than_predicted_is_a_failure_with_evidence():
 
 def test_another_cluster_id_than_predicted_is_a_failure_too():
     all_alien = {m.name: report(SPEC, m.name, cluster_id=1) for m in SPEC.members}
-    outcome = formation(SPEC, all_alien)
+    outcome = check_formation(SPEC, all_alien)
     assert isinstance(outcome, Failed)
     assert str(outcome.why).startswith("a has the ID 1, but its peer URL")
     assert len(outcome.evidence) == 3
@@ -87,7 +90,7 @@ def test_another_cluster_id_than_predicted_is_a_failure_too():
 
 def test_a_member_that_does_not_say_who_it_is_is_waited_for():
     silent = report(SPEC, "etcd2", member_id=0, cluster_id=0, linearizable=False)
-    assert isinstance(formation(SPEC, reports(SPEC, etcd2=silent)), NotYet)
+    assert isinstance(check_formation(SPEC, reports(SPEC, etcd2=silent)), NotYet)
 
 
 # One member in one word

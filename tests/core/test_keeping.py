@@ -7,17 +7,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core import keeping
-from clusters.core.keeping import Rule, expiry
-from clusters.core.snapshots import Reason
+from clusters.core.keeping import RetentionRule, predict_expiry
+from clusters.core.snapshots import SnapshotReason
 
 pytestmark = pytest.mark.guarantee
 
 HOUR, DAY = 3600, 86_400
 NOW = 1_766_000_000
-NOTHING = Rule(hourly=0, daily=0, weekly=0)
-Taken = partial(keeping.Taken, reason=Reason.SCHEDULED)
-dropped = partial(keeping.dropped, now=NOW)
-surplus = partial(keeping.surplus, now=NOW)
+NOTHING = RetentionRule(hourly=0, daily=0, weekly=0)
+Taken = partial(keeping.RetentionEntry, reason=SnapshotReason.SCHEDULED)
+dropped = partial(keeping.select_expired, now=NOW)
+surplus = partial(keeping.select_over_cap, now=NOW)
 
 
 def every(hours, count, now=NOW):
@@ -34,7 +34,7 @@ SETS = st.lists(st.tuples(TIMES, st.booleans()), max_size=60).map(
     ]
 )
 RULES = st.builds(
-    Rule,
+    RetentionRule,
     hourly=st.integers(0, 30),
     daily=st.integers(0, 10),
     weekly=st.integers(0, 6),
@@ -48,7 +48,7 @@ def left(taken, going):
 
 def test_a_year_of_hours_becomes_a_day_a_week_and_a_month():
     taken = every(1, 365 * 24)
-    stay = left(taken, dropped(taken, Rule()))
+    stay = left(taken, dropped(taken, RetentionRule()))
     assert len(stay) <= 24 + 7 + 4
     assert {one.at for one in taken[:24]} <= {one.at for one in stay}
     assert min(one.at for one in stay) < NOW - 14 * DAY
@@ -59,7 +59,7 @@ def test_taken_and_thinned_out_each_hour_it_covers_the_same():
     kept = []
     for hour in range(60 * 24):
         kept.append(Taken(key=str(hour), at=NOW + hour * HOUR))
-        kept = left(kept, dropped(kept, Rule()))
+        kept = left(kept, dropped(kept, RetentionRule()))
     days = {one.at // DAY for one in kept}
     assert len(days) >= 7 + 2
     assert max(one.at for one in kept) - min(one.at for one in kept) > 14 * DAY
@@ -83,7 +83,7 @@ def test_the_same_rule_lets_nothing_more_go(taken, rule):
 
 @given(SETS, RULES, st.integers(0, 10))
 def test_a_larger_rule_lets_no_other_go(taken, rule, more):
-    larger = Rule(
+    larger = RetentionRule(
         hourly=rule.hourly + more, daily=rule.daily + more, weekly=rule.weekly + more
     )
     assert set(dropped(taken, larger)) <= set(dropped(taken, rule))
@@ -120,17 +120,21 @@ def test_the_cap_takes_from_the_largest_user():
     assert [one.key for one in surplus(clusters, 1000)] == ["l9", "l8", "l7"]
 
 
-@pytest.mark.parametrize("reason", sorted(set(Reason) - {Reason.SCHEDULED}))
+@pytest.mark.parametrize(
+    "reason", sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED})
+)
 def test_a_cap_filled_by_other_snapshots_costs_a_small_cluster_nothing(reason):
     large = history("l", 134, 10, reason=reason)
     assert surplus({"small": history("s", 1, 30), "large": large}, 1000) == ()
 
 
-@pytest.mark.parametrize("reason", sorted(set(Reason) - {Reason.SCHEDULED}))
+@pytest.mark.parametrize(
+    "reason", sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED})
+)
 def test_other_snapshots_stay_seven_days_or_until_deleted(reason):
     taken = history("a", 1, 3, reason=reason)
     assert dropped(taken, NOTHING, now=NOW + 7 * DAY) == ()
-    is_permanent = reason in {Reason.MANUAL, Reason.BEFORE_DELETE}
+    is_permanent = reason in {SnapshotReason.MANUAL, SnapshotReason.BEFORE_DELETE}
     assert len(dropped(taken, NOTHING, now=NOW + 9 * DAY)) == (0 if is_permanent else 2)
 
 
@@ -145,10 +149,12 @@ def test_the_last_one_before_a_drop_in_keys_stays_thirty_days():
 
 
 @pytest.mark.parametrize("hours", [1, 5, 24, 200])
-@pytest.mark.parametrize("rule", [Rule(), NOTHING, Rule(hourly=0, daily=2, weekly=1)])
+@pytest.mark.parametrize(
+    "rule", [RetentionRule(), NOTHING, RetentionRule(hourly=0, daily=2, weekly=1)]
+)
 def test_the_expiry_that_is_shown_is_when_retention_deletes(hours, rule):
     kept = every(hours, 300)
-    predicted, deleted, now = expiry(kept, rule, hours, NOW), {}, NOW
+    predicted, deleted, now = predict_expiry(kept, rule, hours, NOW), {}, NOW
     while now <= max(predicted.values()):
         going = dropped(kept, rule, now=now)
         deleted |= {one.key: now for one in going if one.key in predicted}

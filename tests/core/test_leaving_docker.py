@@ -7,13 +7,13 @@ from functools import partial
 
 import pytest
 
-from clusters.core.commands import commands_of
-from clusters.core.compose.writing import start_line
+from clusters.core.commands import export_commands
+from clusters.core.compose.writing import compose_up_command
 from clusters.core.leaving import static_bootstrap
-from clusters.core.meeting import Ticket
+from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
-from clusters.core.subnets import addresses_in
-from clusters.core.units import units_of
+from clusters.core.subnets import allocate_addresses
+from clusters.core.units import export_units
 from clusters.etcd.client import probe
 from tests.builders import processes, spec
 from tests.core.leaving import Leaving, definition
@@ -32,7 +32,7 @@ class Shell(Leaving):
     """The lines, run by a shell."""
 
     def start(self):
-        self.shell("\n".join(commands_of(self.spec)))
+        self.shell("\n".join(export_commands(self.spec)))
 
     def shell(self, script):
         done = subprocess.run(
@@ -55,7 +55,7 @@ class Compose(Shell):
 
     def start(self):
         self.write()
-        line = start_line(self.spec)
+        line = compose_up_command(self.spec)
         assert line.endswith("docker compose up -d")
         self.shell(line.replace("docker compose", str(compose_binary())))
 
@@ -68,7 +68,7 @@ class Units(Leaving):
 
     def start(self):
         self.units = []
-        for name, text in units_of(self.spec).items():
+        for name, text in export_units(self.spec).items():
             file = self.file.with_name(name)
             file.write_text(text)
             self.units.append(Unit(file, DOCKER_HOST=self.world.url))
@@ -138,12 +138,12 @@ def test_members_of_a_long_domain_go_on_at_the_addresses_of_its_zone(world, leav
     planned = definition(world)
     make_network_apart(world.driver, planned.network_name, world.labels)
     subnet = world.driver.network_subnet(planned.network_name)
-    _, addresses = addresses_in(subnet, 3)
+    _, addresses = allocate_addresses(subnet, 3)
     members = tuple(
         replace(member, address=address, aliases=(f"db-{member.name}",))
         for member, address in zip(planned.members, addresses, strict=True)
     )
-    ticket = Ticket(domain=DOMAIN, dns="external", subnet=subnet)
+    ticket = DiscoveryConfig(domain=DOMAIN, dns="external", subnet=subnet)
     mode = BootstrapMode.DNS_SRV
     met = replace(planned, members=members, bootstrap=mode, ticket=ticket)
     assert all(len(met.host_name(member)) > 64 for member in members)
@@ -196,7 +196,7 @@ def test_processes_begin_anew_by_the_lines_of_their_commands(tmp_path):
     ports = free_ports(6)
     asked = {"client_ports": tuple(ports[:3]), "peer_ports": tuple(ports[3:])}
     planned = spec(processes(), version="3.6.17", **asked)
-    lines = [line for line in commands_of(planned) if not line.startswith("#")]
+    lines = [line for line in export_commands(planned) if not line.startswith("#")]
     path = f"{etcd_dir('3.6')}:{os.environ['PATH']}"
     started = [
         Program(

@@ -2,20 +2,20 @@
 
 import pytest
 
-from clusters.core.login_concerns import login_concerns
-from clusters.core.verdict import verdict
+from clusters.core.login_concerns import find_auth_issues
+from clusters.core.verdict import summarize_health
 from tests.builders import members_now
 from tests.core.test_concerns import each
 
 
 def told(*, has_login=False, is_lost=False, **said):
-    (found,) = login_concerns(each(**said), has_login=has_login, is_lost=is_lost)
+    (found,) = find_auth_issues(each(**said), has_login=has_login, is_lost=is_lost)
     assert not found.is_threat
     return found
 
 
 def test_without_authentication_there_is_nothing_to_say():
-    assert not [*login_concerns(each(), has_login=True, is_lost=False)]
+    assert not [*find_auth_issues(each(), has_login=True, is_lost=False)]
 
 
 @pytest.mark.parametrize("is_let_in", [True, False])
@@ -23,7 +23,7 @@ def test_a_panel_with_a_login_has_nothing_against_the_cluster(is_let_in):
     """Nor if a busy member has not answered it yet."""
     found = told(wants_login=True, has_login=True, is_authenticated=is_let_in)
     assert found.code == "logged_in"
-    judged = verdict(members_now(["started"] * 3, 3), (found,))
+    judged = summarize_health(members_now(["started"] * 3, 3), (found,))
     assert (judged.state, judged.code) == ("healthy", "")
 
 
@@ -44,4 +44,6 @@ def test_a_panel_that_is_shut_out_says_why_and_what_to_do(said, what, do):
     assert found.code == "auth_on"
     assert what in str(found.what)
     assert do in str(found.do)
-    assert verdict(members_now(["started"] * 3, 3), (found,)).state == "healthy"
+    assert (
+        summarize_health(members_now(["started"] * 3, 3), (found,)).state == "healthy"
+    )

@@ -2,26 +2,32 @@
 
 import pytest
 
-from clusters.core.lost import Cure, cure_for, starts
+from clusters.core.lost import (
+    DataLossRemedy,
+    choose_data_loss_remedy,
+    describe_next_start,
+)
 
 
 @pytest.mark.parametrize(
     ("voters", "serving", "lost", "cure"),
     [
-        (1, 0, 1, Cure.RECOVER),
-        (2, 0, 1, Cure.RECOVER),
-        (3, 2, 1, Cure.REPLACE),
-        (3, 0, 1, Cure.START_OTHERS),
-        (3, 0, 2, Cure.RECOVER),
-        (5, 3, 2, Cure.REPLACE),
-        (5, 0, 2, Cure.START_OTHERS),
-        (5, 0, 3, Cure.RECOVER),
+        (1, 0, 1, DataLossRemedy.RECOVER),
+        (2, 0, 1, DataLossRemedy.RECOVER),
+        (3, 2, 1, DataLossRemedy.REPLACE),
+        (3, 0, 1, DataLossRemedy.START_OTHERS),
+        (3, 0, 2, DataLossRemedy.RECOVER),
+        (5, 3, 2, DataLossRemedy.REPLACE),
+        (5, 0, 2, DataLossRemedy.START_OTHERS),
+        (5, 0, 3, DataLossRemedy.RECOVER),
     ],
 )
 def test_the_cure_depends_on_the_other_members(voters, serving, lost, cure):
-    assert cure_for(voters=voters, serving=serving, lost=lost) == cure
+    assert choose_data_loss_remedy(voters=voters, serving=serving, lost=lost) == cure
 
 
 def test_a_start_is_promised_only_where_the_panel_may_start():
-    assert str(starts(hands_off=False)) == "The panel then starts the member."
-    assert "Automatic repair is paused" in str(starts(hands_off=True))
+    assert (
+        str(describe_next_start(hands_off=False)) == "The panel then starts the member."
+    )
+    assert "Automatic repair is paused" in str(describe_next_start(hands_off=True))

@@ -2,17 +2,22 @@
 
 import pytest
 
-from clusters.core.drafting import default_version, draft
+from clusters.core.drafting import build_spec, default_version
 from clusters.core.errors import SpecError
 from clusters.core.identity import cluster_id, member_id
-from clusters.core.meeting_rules import FIELDS, meeting_problems
+from clusters.core.meeting_rules import FIELDS, discovery_problems
 from clusters.core.releases import Version
-from clusters.core.request import ClusterRequest, DiscoveryRequest, Places, StoreOffer
+from clusters.core.request import (
+    ClusterRequest,
+    DiscoveryRequest,
+    DiscoveryResources,
+    StoreCandidate,
+)
 from clusters.core.spec import BootstrapMode, ClusterSpec, HostKind, Role
 from tests.builders import offer, offers, processes, request
 
 TOKEN = "0f" * 16
-STORE = StoreOffer(
+STORE = StoreCandidate(
     name="meet",
     protocol="v2",
     panel_url="http://127.0.0.1:23790",
@@ -21,10 +26,10 @@ STORE = StoreOffer(
     network="meet-net",
     client_port=23790,
 )
-V3 = StoreOffer(
+V3 = StoreCandidate(
     name="three", protocol="v3", panel_url="http://s:1", member_url="http://s:1"
 )
-NEAR = StoreOffer(
+NEAR = StoreCandidate(
     name="near",
     protocol="v2",
     panel_url="http://127.0.0.1:23790",
@@ -42,7 +47,7 @@ FITTING = {
 
 
 def places(*stores):
-    return Places(stores={one.name: one for one in stores})
+    return DiscoveryResources(stores={one.name: one for one in stores})
 
 
 def problems(mode, *stores, at=None, network="", **given):
@@ -59,7 +64,7 @@ def problems(mode, *stores, at=None, network="", **given):
         discovery=DiscoveryRequest(**given),
         **asked,
     )
-    found = meeting_problems(wanted, there, places(*stores))
+    found = discovery_problems(wanted, there, places(*stores))
     return [f"{problem.field}: {problem.code}" for problem in found]
 
 
@@ -232,7 +237,7 @@ def test_a_public_service_is_an_address_and_gives_tokens_of_its_own(given, found
 def drafted(mode, *stores, at=None, **asked):
     there = offers(at or offer())
     wanted = request(bootstrap=mode, hosts=tuple(there), **asked)
-    return draft(wanted, there, places(*stores))
+    return build_spec(wanted, there, places(*stores))
 
 
 @pytest.mark.parametrize(

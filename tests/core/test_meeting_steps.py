@@ -2,20 +2,20 @@
 
 import pytest
 
-from clusters.core.drafting import draft
-from clusters.core.observed import ImageSeen, RunState
-from clusters.core.plan import StepKind, render
+from clusters.core.drafting import build_spec
+from clusters.core.observed import ObservedImage, RunState
+from clusters.core.plan import StepKind, format_plan
 from clusters.core.plan.planner import (
     plan_create,
+    plan_create_rollback,
     plan_removal,
     plan_repair,
-    plan_rollback,
 )
-from clusters.core.request import DiscoveryRequest, Places, StoreOffer
+from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCandidate
 from clusters.core.spec import HostKind
 from tests.builders import instance, offer, offers, request, seen, seen_host, thing
 
-STORE = StoreOffer(
+STORE = StoreCandidate(
     name="meet",
     protocol="v2",
     panel_url="http://127.0.0.1:23790",
@@ -24,7 +24,7 @@ STORE = StoreOffer(
     network="meet-net",
     client_port=23790,
 )
-V3 = StoreOffer(
+V3 = StoreCandidate(
     name="three", protocol="v3", panel_url="http://s:1", member_url="http://s:1"
 )
 FIRST = "everything is checked before the first change"
@@ -36,11 +36,11 @@ READ = "its only member must answer a linearizable read"
 POLICY = "restarts automatically once the cluster has formed"
 ONCE = "members need the store only to form the cluster"
 GONE = "the cluster is being deleted"
-IMAGE = ImageSeen(id="d", reference="coredns:1", pinned="")
+IMAGE = ObservedImage(id="d", reference="coredns:1", pinned="")
 
 
 def drafted(mode, network="", extra=0, size=1, **discovery):
-    places = Places(stores={"meet": STORE, "three": V3})
+    places = DiscoveryResources(stores={"meet": STORE, "three": V3})
     asked = request(
         bootstrap=mode,
         size=size,
@@ -48,11 +48,11 @@ def drafted(mode, network="", extra=0, size=1, **discovery):
         network=network,
         discovery=DiscoveryRequest(**discovery),
     )
-    return draft(asked, offers(offer()), places)
+    return build_spec(asked, offers(offer()), places)
 
 
 def lines(plan):
-    return render(plan).splitlines()
+    return format_plan(plan).splitlines()
 
 
 def member(name="etcd1"):
@@ -161,7 +161,7 @@ def test_a_proxy_starts_when_the_cluster_has_formed():
     ("plan", "cause"),
     [
         (plan_removal, GONE),
-        (plan_rollback, "the create is being rolled back"),
+        (plan_create_rollback, "the create is being rolled back"),
     ],
 )
 def test_a_removal_takes_the_store_off_the_network_before_that_goes(plan, cause):

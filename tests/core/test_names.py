@@ -8,7 +8,7 @@ from clusters.core.names import (
     RESERVED,
     default_member_names,
     instance_name,
-    is_label,
+    is_dns_label,
     network_name,
     volume_name,
 )
@@ -18,7 +18,7 @@ from clusters.core.names import (
     "name", ["a", "etcd1", "a-b", "a--b", "x" * 40, *sorted(RESERVED)]
 )
 def test_dns_labels_are_names(name):
-    assert is_label(name)
+    assert is_dns_label(name)
 
 
 @pytest.mark.parametrize(
@@ -26,13 +26,13 @@ def test_dns_labels_are_names(name):
     ["", "A", "1a", "-a", "a-", "a_b", "a.b", "a b", "a\n", "é", "x" * 41, "a/../b"],
 )
 def test_everything_else_is_not(name):
-    assert not is_label(name)
+    assert not is_dns_label(name)
 
 
 @given(name=st.text(max_size=60))
 def test_a_label_is_what_rfc_1123_says_within_forty_characters(name):
     rfc = re.fullmatch(r"[a-z](?:[a-z0-9-]*[a-z0-9])?", name) is not None
-    assert is_label(name) == (rfc and len(name) <= 40)
+    assert is_dns_label(name) == (rfc and len(name) <= 40)
 
 
 def test_what_a_cluster_owns_on_an_engine_carries_its_name():

@@ -2,10 +2,10 @@
 
 import pytest
 
-from clusters.core.act import Offer, Situation, VoterSeen
-from clusters.core.concern import Code
+from clusters.core.act import ActionKind, ClusterSituation, ObservedVoter
+from clusters.core.concern import IssueCode
 from clusters.core.health import MemberStatus
-from clusters.core.next_act import next_act
+from clusters.core.next_act import recommend_action
 from clusters.core.spec import HostKind
 from tests import builders
 
@@ -23,7 +23,7 @@ def cluster(*statuses, processes=False, **given):
     causes = given.pop("causes", {})
     usable = given.pop("usable", True)
     voters = tuple(
-        VoterSeen(
+        ObservedVoter(
             spec=member,
             status=status,
             serves=status == STARTED and member.name not in causes,
@@ -32,11 +32,13 @@ def cluster(*statuses, processes=False, **given):
         )
         for member, status in zip(spec.members, statuses, strict=True)
     )
-    return Situation(**{"spec": spec, "state": "degraded", "voters": voters, **given})
+    return ClusterSituation(
+        **{"spec": spec, "state": "degraded", "voters": voters, **given}
+    )
 
 
 def act(*statuses, **given):
-    return next_act(cluster(*statuses, **given))
+    return recommend_action(cluster(*statuses, **given))
 
 
 @pytest.mark.parametrize("state", ["healthy", "unknown"])
@@ -47,42 +49,48 @@ def test_what_is_well_or_not_known_asks_for_nothing(state):
 @pytest.mark.parametrize("kind", ["create", "delete", "repair"])
 def test_what_runs_is_watched(kind):
     found = act(STARTED, STARTED, UNSTARTED, running=kind)
-    assert (found.offer, str(found.words)) == (Offer.WATCH, f"Watch the {kind}")
+    assert (found.offer, str(found.words)) == (ActionKind.WATCH, f"Watch the {kind}")
 
 
 def test_a_stopped_member_is_started_by_the_panel():
     found = act(STARTED, STARTED, UNSTARTED)
-    assert found.offer == Offer.NOTHING
+    assert found.offer == ActionKind.NOTHING
     assert str(found.words) == "Wait: the panel starts etcd3 again"
 
 
 def test_while_repair_is_paused_the_act_is_to_resume_it():
     found = act(UNSTARTED, STARTED, UNSTARTED, is_paused=True, state="no_quorum")
-    assert (found.offer, str(found.words)) == (Offer.RESUME, "Resume automatic repair")
+    assert (found.offer, str(found.words)) == (
+        ActionKind.RESUME,
+        "Resume automatic repair",
+    )
     assert str(found.does) == "The panel then starts etcd1, etcd3 again."
 
 
 def test_a_panel_that_has_tried_often_enough_promises_no_start():
     found = act(STARTED, STARTED, UNSTARTED, repairs=3)
-    assert (found.offer, found.member) == (Offer.MEMBER, "etcd3")
+    assert (found.offer, found.member) == (ActionKind.MEMBER, "etcd3")
     assert str(found.words) == "Find out why etcd3 stops"
     found = act(STARTED, STARTED, UNSTARTED, repairs=3, unfinished="repair")
-    assert (found.offer, str(found.words)) == (Offer.RETRY, "Retry the repair")
+    assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the repair")
     assert "tried 3 times in ten minutes" in str(found.does)
 
 
 def test_a_lost_member_is_replaced_while_the_others_have_a_quorum():
     found = act(STARTED, STARTED, LOST, is_paused=True)
-    assert (found.offer, found.member) == (Offer.REPLACE, "etcd3")
+    assert (found.offer, found.member) == (ActionKind.REPLACE, "etcd3")
     assert str(found.words) == "Replace etcd3"
 
 
 def test_a_cluster_that_lost_most_of_its_data_is_recovered():
     found = act(STARTED, LOST, LOST, state="no_quorum")
-    assert found.offer == Offer.RECOVER
+    assert found.offer == ActionKind.RECOVER
     assert str(found.words) == "Recover the cluster from etcd1"
     found = act(LOST, LOST, LOST, state="no_quorum")
-    assert (found.offer, str(found.words)) == (Offer.RECOVER, "Recover the cluster")
+    assert (found.offer, str(found.words)) == (
+        ActionKind.RECOVER,
+        "Recover the cluster",
+    )
 
 
 def test_damaged_data_is_as_good_as_lost():
@@ -119,7 +127,7 @@ def test_a_known_cause_has_its_own_line(cause, processes, words, commands):
     found = act(
         STARTED, STARTED, UNREACHABLE, causes={"etcd3": cause}, processes=processes
     )
-    assert (found.offer, str(found.words)) == (Offer.TYPE, words)
+    assert (found.offer, str(found.words)) == (ActionKind.TYPE, words)
     assert found.commands == commands
     assert str(found.does)
 
@@ -127,21 +135,24 @@ def test_a_known_cause_has_its_own_line(cause, processes, words, commands):
 def test_a_host_that_is_away_is_checked_before_its_members():
     silent = [UNREACHABLE] * 3
     found = act(*silent, usable=False, state="unreachable")
-    assert (found.offer, str(found.words)) == (Offer.HOSTS, "Check the host docker")
+    assert (found.offer, str(found.words)) == (
+        ActionKind.HOSTS,
+        "Check the host docker",
+    )
     found = act(*silent, state="unreachable")
     assert str(found.words) == "Find out why etcd1 does not serve"
 
 
 def test_a_cluster_that_never_formed_is_created_again():
     found = act(STARTED, STARTED, UNSTARTED, has_formed=False, unfinished="create")
-    assert (found.offer, str(found.words)) == (Offer.RETRY, "Retry the create")
+    assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the create")
     found = act(STARTED, STARTED, UNSTARTED, has_formed=False)
-    assert found.offer == Offer.DELETE
+    assert found.offer == ActionKind.DELETE
 
 
 def test_half_a_delete_is_finished_first():
     found = act(LOST, STARTED, STARTED, unfinished="delete")
-    assert (found.offer, str(found.words)) == (Offer.RETRY, "Retry the delete")
+    assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the delete")
 
 
 # What threatens it beside
@@ -150,24 +161,24 @@ def test_half_a_delete_is_finished_first():
 @pytest.mark.parametrize(
     ("code", "words"),
     [
-        (Code.OTHER_ID, "Accept the new cluster ID"),
-        (Code.DATA_RESET, "Accept the data"),
+        (IssueCode.OTHER_ID, "Accept the new cluster ID"),
+        (IssueCode.DATA_RESET, "Accept the data"),
     ],
 )
 def test_what_a_person_may_have_meant_is_accepted(code, words):
     found = act(STARTED, STARTED, STARTED, code=code, can_accept=True)
-    assert (found.offer, str(found.words)) == (Offer.ACCEPT, words)
+    assert (found.offer, str(found.words)) == (ActionKind.ACCEPT, words)
     assert act(STARTED, STARTED, STARTED, code=code) is None, "accepted just now"
 
 
 @pytest.mark.parametrize(
     ("code", "commands", "offer", "words"),
     [
-        (Code.CORRUPT, ("hashkv",), "type", "Compare the data of the members"),
-        (Code.NO_SPACE, ("compact", "disarm"), "free_space", SPACE),
-        (Code.NO_SPACE, ("disarm",), "clear_alarms", "Clear the alarm"),
-        (Code.QUOTA_EXCEEDED, ("compact", "defrag"), "free_space", SPACE),
-        (Code.QUOTA_NEAR, ("compact", "defrag"), "free_space", SPACE),
+        (IssueCode.CORRUPT, ("hashkv",), "type", "Compare the data of the members"),
+        (IssueCode.NO_SPACE, ("compact", "disarm"), "free_space", SPACE),
+        (IssueCode.NO_SPACE, ("disarm",), "clear_alarms", "Clear the alarm"),
+        (IssueCode.QUOTA_EXCEEDED, ("compact", "defrag"), "free_space", SPACE),
+        (IssueCode.QUOTA_NEAR, ("compact", "defrag"), "free_space", SPACE),
     ],
 )
 def test_the_lines_that_mend_it_are_the_act(code, commands, offer, words):
@@ -178,9 +189,9 @@ def test_the_lines_that_mend_it_are_the_act(code, commands, offer, words):
 
 def test_where_etcd_wants_a_login_a_person_types_the_lines():
     lines = ("compact", "disarm")
-    seen = {"code": Code.NO_SPACE, "commands": lines, "lacks_credentials": True}
+    seen = {"code": IssueCode.NO_SPACE, "commands": lines, "lacks_credentials": True}
     found = act(STARTED, STARTED, STARTED, **seen)
-    assert (found.offer, found.commands) == (Offer.TYPE, lines)
+    assert (found.offer, found.commands) == (ActionKind.TYPE, lines)
 
 
 def test_a_stranger_is_found_by_its_port():
@@ -188,8 +199,8 @@ def test_a_stranger_is_found_by_its_port():
         STARTED,
         UNREACHABLE,
         STARTED,
-        code=Code.FOREIGN_PROCESS,
-        causes={"etcd2": Code.FOREIGN_PROCESS},
+        code=IssueCode.FOREIGN_PROCESS,
+        causes={"etcd2": IssueCode.FOREIGN_PROCESS},
     )
     assert str(found.words) == "Find out what uses port 23792"
     assert found.commands == ("sudo ss -ltnp 'sport = :23792'",)
@@ -200,7 +211,7 @@ def test_of_one_that_runs_without_its_files_a_snapshot_is_saved():
         STARTED,
         STARTED,
         STARTED,
-        code=Code.DATA_REMOVED,
+        code=IssueCode.DATA_REMOVED,
         causes={"etcd2": "data_removed"},
         wants_login=True,
     )
@@ -211,8 +222,8 @@ def test_of_one_that_runs_without_its_files_a_snapshot_is_saved():
 
 
 def test_each_concern_that_makes_a_cluster_ill_has_an_act():
-    causes = {"etcd1": Code.FOREIGN_PROCESS, "etcd2": "data_removed"}
-    for code in set(Code) - {Code.AUTH_ON, Code.LOGGED_IN}:
+    causes = {"etcd1": IssueCode.FOREIGN_PROCESS, "etcd2": "data_removed"}
+    for code in set(IssueCode) - {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}:
         found = act(
             UNREACHABLE,
             STARTED,
@@ -223,5 +234,10 @@ def test_each_concern_that_makes_a_cluster_ill_has_an_act():
             causes=causes,
         )
         assert found is not None, code
-        mends = {Offer.TYPE, Offer.ACCEPT, Offer.FREE_SPACE, Offer.CLEAR_ALARMS}
-        assert found.offer in {*mends, Offer.ADOPT}
+        mends = {
+            ActionKind.TYPE,
+            ActionKind.ACCEPT,
+            ActionKind.FREE_SPACE,
+            ActionKind.CLEAR_ALARMS,
+        }
+        assert found.offer in {*mends, ActionKind.ADOPT}

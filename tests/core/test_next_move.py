@@ -5,15 +5,15 @@ import pytest
 from clusters.core.next_move import (
     Continue,
     End,
-    Ended,
-    Hold,
+    EndState,
+    OperationStatus,
+    Pause,
     RollBack,
-    Standing,
-    next_move,
+    decide_transition,
 )
 from clusters.core.operations import OPERATIONS
 from clusters.core.outcome import Failed
-from clusters.core.plan.turns import Course, Turn
+from clusters.core.plan.turns import RolloutProgress, Turn
 from clusters.core.text import say
 
 BROKEN = Failed(code="disk_full", why=say("The disk is full."))
@@ -25,12 +25,12 @@ FIRST, TOUCHED, KEPT, RETRY = (
 )
 CANCELLED = {"cancelled_by": "ann"}
 DELETED = {"cancelled_by": "ann", "is_delete": True}
-BACK = {"touched": True, "ending": Ended.FAILED}
+BACK = {"touched": True, "ending": EndState.FAILED}
 TURNS = tuple(Turn(member=f"etcd{n}", first=n, last=n) for n in (1, 2))
-BETWEEN = {"touched": True, "progress": Course(turns=TURNS, begun=2, done=2)}
-UNDER_WAY = {"touched": True, "progress": Course(turns=TURNS, begun=2, done=1)}
+BETWEEN = {"touched": True, "progress": RolloutProgress(turns=TURNS, begun=2, done=2)}
+UNDER_WAY = {"touched": True, "progress": RolloutProgress(turns=TURNS, begun=2, done=1)}
 PAUSED = {"paused_by": "ann"}
-ONE_BACK = {"touched": True, "ending": Ended.PAUSED}
+ONE_BACK = {"touched": True, "ending": EndState.PAUSED}
 ALONE = {"pauses_on_failure": True}
 TAKES_BACK = {"paused_by": "ann", "rolls_back_turn": True}
 _CANCELLED_UPGRADE = "back to failed", "succeeded", "back to cancelled"
@@ -81,28 +81,28 @@ def told(move):
             return f"back to {to}"
         case End(state, _):
             return state
-        case Hold():
+        case Pause():
             return "pauses"
 
 
 @pytest.mark.parametrize(("kind", "standing", "failed", "done", "left"), CASES)
 def test_what_follows(kind, standing, failed, done, left):
-    now = Standing(rules=OPERATIONS[kind], **standing)
+    now = OperationStatus(rules=OPERATIONS[kind], **standing)
     assert [
-        told(next_move(now, BROKEN, is_complete=False)),
-        told(next_move(now, None, is_complete=True)),
-        told(next_move(now, None, is_complete=False)),
+        told(decide_transition(now, BROKEN, is_complete=False)),
+        told(decide_transition(now, None, is_complete=True)),
+        told(decide_transition(now, None, is_complete=False)),
     ] == [failed, done, left]
 
 
 def test_a_failure_is_told_as_the_step_told_it():
-    now = Standing(rules=OPERATIONS["create"], touched=True)
-    assert next_move(now, BROKEN, is_complete=False).why == BROKEN
+    now = OperationStatus(rules=OPERATIONS["create"], touched=True)
+    assert decide_transition(now, BROKEN, is_complete=False).why == BROKEN
 
 
 def test_a_rollback_that_fails_says_so_and_why():
-    now = Standing(rules=OPERATIONS["create"], ending=Ended.CANCELLED)
-    why = next_move(now, BROKEN, is_complete=False).why
+    now = OperationStatus(rules=OPERATIONS["create"], ending=EndState.CANCELLED)
+    why = decide_transition(now, BROKEN, is_complete=False).why
     assert (why.code, str(why.why)) == (
         "roll_back_failed",
         "The rollback failed: The disk is full.",
@@ -117,7 +117,7 @@ def test_a_rollback_that_fails_says_so_and_why():
     ],
 )
 def test_a_cancel_says_who_and_what_became_of_it(standing, advice):
-    now = Standing(rules=OPERATIONS["create"], **standing, **CANCELLED)
-    why = next_move(now, None, is_complete=False).why
+    now = OperationStatus(rules=OPERATIONS["create"], **standing, **CANCELLED)
+    why = decide_transition(now, None, is_complete=False).why
     assert str(why.why) == "ann cancelled it."
     assert str(why.advice).startswith(advice)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.option_changes import changed, rounds
+from clusters.core.option_changes import apply_option_changes, plan_option_rounds
 
 
 def timing(heartbeat, election):
@@ -20,10 +20,10 @@ def timing(heartbeat, election):
     ],
 )
 def test_no_member_waits_less_long_than_another_takes(now, then, between):
-    assert rounds(now, then) == ((between, then) if between else (then,))
+    assert plan_option_rounds(now, then) == ((between, then) if between else (then,))
 
 
 def test_none_is_the_default_of_etcd():
     now = {"log_level": "warn", "max_wals": 3}
-    assert changed(now, {"max_wals": None}) == {"log_level": "warn"}
-    assert changed(now, {"quota_backend_bytes": 0}) == now
+    assert apply_option_changes(now, {"max_wals": None}) == {"log_level": "warn"}
+    assert apply_option_changes(now, {"quota_backend_bytes": 0}) == now

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from clusters.core.option_values import read_value, set_values
+from clusters.core.option_values import parse_flag_value, without_default_zeros
 from clusters.core.options import OPTIONS, option_problems
 from clusters.core.releases import NEWEST
 from tests import parts
@@ -33,7 +33,7 @@ from tests import parts
     ],
 )
 def test_a_value_is_read_as_etcd_reads_it(name, written, value):
-    read = read_value(OPTIONS[name], written)
+    read = parse_flag_value(OPTIONS[name], written)
     assert (read, type(read)) == (value, type(value))
     assert [*option_problems({name: read}, NEWEST)] == []
     assert "invalid" not in _said_by_etcd(name, written.strip())
@@ -52,19 +52,19 @@ def test_a_value_is_read_as_etcd_reads_it(name, written, value):
     ],
 )
 def test_what_etcd_can_not_read_stays_and_is_refused(name, written):
-    read = read_value(OPTIONS[name], written)
+    read = parse_flag_value(OPTIONS[name], written)
     assert read == written
     assert [p.code for p in option_problems({name: read}, NEWEST)] == ["option_invalid"]
     assert "invalid" in _said_by_etcd(name, written)
 
 
 def test_a_long_value_is_cut_not_counted():
-    assert read_value(OPTIONS["snapshot_count"], "9" * 5000) == "9" * 80
+    assert parse_flag_value(OPTIONS["snapshot_count"], "9" * 5000) == "9" * 80
 
 
 def test_a_zero_that_means_the_default_is_not_set():
     given = {"quota_backend_bytes": 0, "snapshot_count": 0, "max_wals": 0}
-    assert set_values({**given, "pre_vote": False}) == {
+    assert without_default_zeros({**given, "pre_vote": False}) == {
         "max_wals": 0,
         "pre_vote": False,
     }

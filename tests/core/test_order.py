@@ -5,13 +5,13 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.observed import RunState
-from clusters.core.plan import Step, StepKind, on
-from clusters.core.plan.order import AFTER, in_turn, linked
+from clusters.core.plan import Step, StepKind, member_step
+from clusters.core.plan.order import PREREQUISITES, in_sequence, with_dependencies
 from clusters.core.plan.planner import (
     plan_create,
+    plan_create_rollback,
     plan_removal,
     plan_repair,
-    plan_rollback,
 )
 from clusters.core.spec import HostKind
 from clusters.core.text import say
@@ -31,7 +31,7 @@ WORLDS = {
     "all stopped": {"volumes": VOLUMES, "instances": STOPPED, "network": "a-net"},
     "half made": {"volumes": VOLUMES, "instances": STOPPED[:1], "panel_inside": True},
 }
-PLANNERS = (plan_create, plan_removal, plan_rollback, plan_repair)
+PLANNERS = (plan_create, plan_removal, plan_create_rollback, plan_repair)
 CASES = list(itertools.product(PLANNERS, DEFINITIONS, WORLDS))
 
 
@@ -57,11 +57,13 @@ def keys(plan, *kinds):
 
 
 def test_every_kind_of_step_has_its_place():
-    assert set(AFTER) == set(StepKind)
+    assert set(PREREQUISITES) == set(StepKind)
 
 
 def test_the_table_has_no_cycle():
-    graph = {kind: {other for other, _ in needs} for kind, needs in AFTER.items()}
+    graph = {
+        kind: {other for other, _ in needs} for kind, needs in PREREQUISITES.items()
+    }
     assert len(list(graphlib.TopologicalSorter(graph).static_order())) == len(StepKind)
 
 
@@ -184,14 +186,18 @@ def test_data_goes_after_its_member_and_the_network_after_all_of_its_host():
 
 def test_linking_leaves_everything_but_the_needs_as_it_was():
     plan = planned(plan_repair, "one engine", "all stopped")
-    assert linked(plan) == plan
+    assert with_dependencies(plan) == plan
 
 
 def test_a_row_of_steps_waits_for_what_is_before_it_and_may_repeat_one():
     member = spec().members[0]
-    checks = linked([on(member, StepKind.CHECK_HOST, say("first of all"))])
+    checks = with_dependencies(
+        [member_step(member, StepKind.CHECK_HOST, say("first of all"))]
+    )
     kinds = [StepKind.START_MEMBER, StepKind.AWAIT_MEMBER] * 2
-    row = in_turn((on(member, kind, say("once more")) for kind in kinds), checks)
+    row = in_sequence(
+        (member_step(member, kind, say("once more")) for kind in kinds), checks
+    )
     assert [(step.key, *step.needs) for step in row] == [
         ("start_member etcd1@docker", "check_host etcd1@docker"),
         ("await_member etcd1@docker", "start_member etcd1@docker"),

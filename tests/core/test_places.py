@@ -2,7 +2,12 @@
 
 import pytest
 
-from clusters.core.places import PlaceAddress, PlaceRequest, Secrets, place_problems
+from clusters.core.places import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+    destination_problems,
+)
 
 KEY = {"access_key": "id", "secret_key": "secret"}
 
@@ -10,12 +15,12 @@ KEY = {"access_key": "id", "secret_key": "secret"}
 def problems(name="offsite", address="/mnt/nas", passphrase="", **said):
     names = ("access_key", "secret_key")
     secrets = {n: said.pop(n) for n in names if n in said}
-    request = PlaceRequest(
+    request = DestinationRequest(
         name=name,
-        where=PlaceAddress(address=address, **said),
-        secrets=Secrets(passphrase=passphrase, **secrets),
+        where=DestinationAddress(address=address, **said),
+        secrets=DestinationSecrets(passphrase=passphrase, **secrets),
     )
-    return {(problem.field, problem.code) for problem in place_problems(request)}
+    return {(problem.field, problem.code) for problem in destination_problems(request)}
 
 
 @pytest.mark.parametrize(
@@ -78,8 +83,10 @@ def test_a_folder_takes_nothing_that_is_for_buckets():
 
 
 def test_the_bucket_stands_where_its_server_wants_it():
-    where = PlaceAddress(address="s3://b/c/d", endpoint="https://s3.example.com/")
+    where = DestinationAddress(address="s3://b/c/d", endpoint="https://s3.example.com/")
     assert (where.bucket, where.prefix) == ("b", "c/d")
     assert where.server == "https://s3.example.com"
-    where = PlaceAddress(address="s3://bee", region="eu-west-1", virtual_host=True)
+    where = DestinationAddress(
+        address="s3://bee", region="eu-west-1", virtual_host=True
+    )
     assert where.server == "https://bee.s3.eu-west-1.amazonaws.com"

@@ -3,13 +3,13 @@
 import pytest
 
 from clusters.core.observed import RunState
-from clusters.core.plan import Plan, Step, render
+from clusters.core.plan import Plan, Step, format_plan
 from clusters.core.plan.planner import (
-    missing_members,
     plan_create,
+    plan_create_rollback,
     plan_removal,
     plan_repair,
-    plan_rollback,
+    restartable_members,
 )
 from clusters.core.spec import HostKind
 from clusters.core.text import say
@@ -32,7 +32,7 @@ MEMBERS = ("etcd1", "etcd2", "etcd3")
 
 
 def lines(plan: Plan):
-    return render(plan).splitlines()
+    return format_plan(plan).splitlines()
 
 
 def volumes(*members):
@@ -224,7 +224,7 @@ def test_a_removal_clears_every_host():
 
 
 def test_a_roll_back_removes_the_same_for_another_reason():
-    back, removal = plan_rollback(spec(), whole()), plan_removal(spec(), whole())
+    back, removal = plan_create_rollback(spec(), whole()), plan_removal(spec(), whole())
     assert [step.key for step in back] == [step.key for step in removal]
     assert {str(step.cause) for step in back} == {"the create is being rolled back"}
 
@@ -248,7 +248,7 @@ def test_a_repair_starts_what_stopped_and_makes_what_is_gone():
 
 def test_a_repair_touches_no_member_that_lost_its_data():
     world = whole(instances=running("etcd1"), volumes=volumes("etcd1", "etcd2"))
-    assert [m.name for m in missing_members(spec(), world)] == ["etcd2"]
+    assert [m.name for m in restartable_members(spec(), world)] == ["etcd2"]
     plan = lines(plan_repair(spec(), world))
     assert not any("_member etcd3" in line for line in plan)
 
@@ -256,7 +256,7 @@ def test_a_repair_touches_no_member_that_lost_its_data():
 def test_a_repair_touches_no_member_with_data_of_somebody_else():
     foreign = [thing("a-etcd2-data", cluster="b"), *volumes("etcd1", "etcd3")]
     world = whole(instances=running("etcd1", "etcd3"), volumes=foreign)
-    assert missing_members(spec(), world) == ()
+    assert restartable_members(spec(), world) == ()
 
 
 @pytest.mark.parametrize(
@@ -265,17 +265,20 @@ def test_a_repair_touches_no_member_with_data_of_somebody_else():
 def test_a_repair_starts_no_member_on_data_that_is_gone_or_can_not_be_read(state):
     found = [thing("a-etcd2-data", **state), *volumes("etcd1", "etcd3")]
     instances = [*running("etcd1", "etcd3"), *stopped("etcd2")]
-    assert missing_members(spec(), whole(instances=instances, volumes=found)) == ()
+    assert restartable_members(spec(), whole(instances=instances, volumes=found)) == ()
 
 
 def test_a_member_that_restarts_by_itself_is_not_missing():
     instances = [*running("etcd1", "etcd2"), instance("a-etcd3", RunState.RESTARTING)]
-    assert missing_members(spec(), whole(instances=instances)) == ()
+    assert restartable_members(spec(), whole(instances=instances)) == ()
 
 
 def test_members_of_a_host_that_does_not_answer_are_not_missing():
-    assert missing_members(spec(), whole(instances=(), facts=facts(usable=False))) == ()
-    assert missing_members(spec(), seen(seen_host("other"))) == ()
+    assert (
+        restartable_members(spec(), whole(instances=(), facts=facts(usable=False)))
+        == ()
+    )
+    assert restartable_members(spec(), seen(seen_host("other"))) == ()
 
 
 def test_processes_are_repaired_without_a_restart_policy():
@@ -316,7 +319,7 @@ def test_the_last_member_is_started_but_not_awaited():
 def test_a_member_is_awaited_while_most_can_serve(others):
     others["instances"] = [*others["instances"], *stopped("etcd3")]
     plan = plan_repair(spec(), whole(**others))
-    assert "await_member etcd3@docker" in render(plan)
+    assert "await_member etcd3@docker" in format_plan(plan)
 
 
 def test_voters_on_a_host_that_is_away_may_come_back():
@@ -324,14 +327,14 @@ def test_voters_on_a_host_that_is_away_may_come_back():
     assert [member.host for member in two.members] == ["w1", "w2", "w1"]
     there = seen_host("w1", instances=stopped("etcd1"), volumes=volumes("etcd1"))
     away = seen_host("w2", facts=facts(usable=False))
-    assert "await_member etcd1@w1" in render(plan_repair(two, seen(there, away)))
+    assert "await_member etcd1@w1" in format_plan(plan_repair(two, seen(there, away)))
 
 
 # Every plan
 
 
 def test_planning_twice_gives_the_same_plan():
-    for make in (plan_create, plan_removal, plan_rollback, plan_repair):
+    for make in (plan_create, plan_removal, plan_create_rollback, plan_repair):
         assert make(spec(), whole()) == make(spec(), whole())
 
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from clusters.core.diagnosis import explain
+from clusters.core.diagnosis import explain_log
 
 KERNEL = "exec /usr/local/bin/etcd: exec format error"
 BOTH = "/usr/local/bin/etcd is a program for arm64, the engine's processor is amd64"
@@ -60,7 +60,7 @@ def line(level, msg, **fields):
     ],
 )
 def test_a_refusal_names_the_processor_and_what_to_do(log, code, words, advice):
-    found = explain(log)
+    found = explain_log(log)
     assert found.code == code
     assert all(word in str(found.cause) for word in words)
     assert advice in str(found.advice)
@@ -68,5 +68,5 @@ def test_a_refusal_names_the_processor_and_what_to_do(log, code, words, advice):
 
 def test_who_runs_on_such_a_processor_all_the_same_is_not_refused():
     said = f"running {SINCE} set".replace("since", '"arm64" since')
-    assert explain([said, line("info", "ready to serve")]) is None
-    assert explain([line("info", f"running {SINCE} set", arch="arm64")]) is None
+    assert explain_log([said, line("info", "ready to serve")]) is None
+    assert explain_log([line("info", f"running {SINCE} set", arch="arm64")]) is None

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.container_settings import tidy_cpus
+from clusters.core.container_settings import normalize_cpus
 from clusters.core.option_input import format_option, option_name, option_value
 from clusters.core.options import option_problems
 from clusters.core.quantities import DAY, HOUR, MINUTE, parse_duration, parse_size
@@ -38,7 +38,7 @@ def test_durations_are_neither_rounded_nor_guessed(text, unit, count):
 
 def test_cpus_take_the_notation_of_kubernetes():
     texts = ("500m", "2000m", ".5", "500M", "0.5m")
-    assert [tidy_cpus(text) for text in texts] == ["0.5", "2", "0.5", "", ""]
+    assert [normalize_cpus(text) for text in texts] == ["0.5", "2", "0.5", "", ""]
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from clusters.core.diagnosis import ALL_CAUSES, explain, without_stacks
+from clusters.core.diagnosis import ALL_CAUSES, explain_log, without_stacks
 from clusters.core.diagnosis.causes import Remedy
 from tests import parts
 from tests.core.provoking import (
@@ -74,7 +74,7 @@ def play(line, names, folder):
 def test_what_a_member_says_leads_to_its_cause(line, scene, heard):
     parts.etcd_dir(line)
     member = heard(line, scene)
-    found = explain(member.lines)
+    found = explain_log(member.lines)
     if not scene.code:
         assert found is None, found
         return

@@ -4,10 +4,10 @@ from hypothesis import strategies as st
 
 from clusters.core.releases import (
     ADVISORIES,
-    LINES,
+    MINOR_RELEASES,
     NEWEST,
     Version,
-    advisories,
+    get_advisories,
     known_version,
     newest_known,
 )
@@ -16,7 +16,7 @@ numbers = st.tuples(*[st.integers(min_value=0, max_value=99)] * 3)
 
 
 def codes(version):
-    return [advisory.code for advisory in advisories(Version.parse(version))]
+    return [advisory.code for advisory in get_advisories(Version.parse(version))]
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_releases_of_known_lines_are_known(written):
     assert newest_known(known_version(written)) is None
 
 
-@pytest.mark.parametrize("line", LINES.values(), ids=str)
+@pytest.mark.parametrize("line", MINOR_RELEASES.values(), ids=str)
 def test_a_patch_that_comes_out_tomorrow_is_known_too(line):
     tomorrow = line.newest.next_patch
     assert known_version(str(tomorrow)) == tomorrow
@@ -127,19 +127,19 @@ def test_each_release_comes_with_what_one_must_know_of_it(version, expected):
 
 @pytest.mark.parametrize("version", ["3.5.0", "3.5.1", "3.5.2"])
 def test_corrupting_releases_must_be_accepted(version):
-    must = [a.code for a in advisories(Version.parse(version)) if a.must_accept]
+    must = [a.code for a in get_advisories(Version.parse(version)) if a.must_accept]
     assert must == ["release_corrupting"]
 
 
 def test_no_other_release_must_be_accepted():
-    for line in LINES.values():
-        assert not any(a.must_accept for a in advisories(line.newest))
+    for line in MINOR_RELEASES.values():
+        assert not any(a.must_accept for a in get_advisories(line.newest))
 
 
 def test_the_advice_names_the_numbers():
-    (below,) = advisories(Version(3, 6, 13))
+    (below,) = get_advisories(Version(3, 6, 13))
     assert str(below.text) == "etcd 3.6.13 lacks security fixes. Use 3.6.14 or newer."
-    (old,) = advisories(Version(3, 4, 45))
+    (old,) = get_advisories(Version(3, 4, 45))
     assert "3.4 has received no fixes since 2026-06-01" in str(old.text)
 
 
@@ -150,5 +150,5 @@ def test_every_advisory_has_a_source_and_a_range():
 
 
 def test_the_newest_of_each_line_is_above_its_security_floor():
-    for line in LINES.values():
+    for line in MINOR_RELEASES.values():
         assert line.security_floor is None or line.newest >= line.security_floor

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.relocating import Relocation, relocated
+from clusters.core.relocating import Relocation, relocate_members
 from clusters.core.relocation_rules import relocation_problems
 from clusters.core.spec import BootstrapMode, Role
 from tests import builders
@@ -32,7 +32,7 @@ def asked(*away, hosts=(), spec=None, **given):
 
 
 def places(question):
-    return [member.host for member in relocated(question).members]
+    return [member.host for member in relocate_members(question).members]
 
 
 def codes(question):
@@ -49,11 +49,11 @@ def test_members_spread_over_the_hosts_that_are_known_to_do():
 def test_ports_stay_unless_somebody_has_them():
     question = asked("three", hosts=("four",))
     before = question.spec.member("etcd3")
-    assert relocated(question).member("etcd3").client_port == before.client_port
+    assert relocate_members(question).member("etcd3").client_port == before.client_port
     leased = {before.client_port: "b"}
     taken = builders.offer("four", leased=leased)
     question = replace(question, candidates={**question.candidates, "four": taken})
-    after = relocated(question).member("etcd3")
+    after = relocate_members(question).member("etcd3")
     assert after.client_port != before.client_port
     assert after.client_port not in leased
 
@@ -70,15 +70,15 @@ def test_members_are_published_on_the_machine_where_they_are():
     alone = builders.spec(OFFERS["one"])
     far = {"two": "10.0.0.2"}
     question = asked("one", spec=alone, hosts=("two",), machines=far)
-    assert relocated(question).bind_address == "10.0.0.2"
+    assert relocate_members(question).bind_address == "10.0.0.2"
     assert codes(question) == ["published_beyond_loopback"]
     before = replace(alone, bind_address="10.0.0.1")
     known = far | {"one": "10.0.0.1"}
     question = asked("one", spec=before, hosts=("two",), machines=known)
-    assert relocated(question).bind_address == "10.0.0.2"
+    assert relocate_members(question).bind_address == "10.0.0.2"
     assert codes(question) == []
     back = asked("one", spec=before, hosts=("three",), machines=known)
-    assert relocated(back).bind_address == "127.0.0.1"
+    assert relocate_members(back).bind_address == "127.0.0.1"
     named = asked("one", spec=alone, hosts=("two",), machines={"two": "db2"})
     assert codes(named) == ["address_unknown"]
 

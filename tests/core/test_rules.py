@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.request import ClusterRequest
-from clusters.core.rules import request_problems, unaccepted
+from clusters.core.rules import request_problems, unaccepted_problems
 from clusters.core.text import say
 from tests.builders import offer, offers, processes, request, unusable
 
@@ -279,7 +279,7 @@ def test_a_bad_request_is_refused_at_its_field_with_a_sentence(
 
 @pytest.mark.parametrize("asked", GOOD.values(), ids=GOOD)
 def test_a_good_request_has_no_problem(asked, there):
-    assert unaccepted(found(asked, there), asked.get("accept", ())) == ()
+    assert unaccepted_problems(found(asked, there), asked.get("accept", ())) == ()
 
 
 def test_every_problem_is_named_at_once(there):
@@ -301,14 +301,14 @@ def test_a_warning_passes_when_its_code_is_accepted(code):
     asked = next(asked for asked, where, _ in BAD.values() if where.endswith(code))
     problems = found(asked, offers())
     assert [problem.code for problem in problems] == [code]
-    assert unaccepted(problems, ()) == problems
-    assert unaccepted(problems, ("other",)) == problems
-    assert unaccepted(problems, (code,)) == ()
+    assert unaccepted_problems(problems, ()) == problems
+    assert unaccepted_problems(problems, ("other",)) == problems
+    assert unaccepted_problems(problems, (code,)) == ()
 
 
 def test_an_error_can_not_be_accepted():
     problems = found({"size": 0}, offers())
-    assert unaccepted(problems, ("size_invalid",)) == problems
+    assert unaccepted_problems(problems, ("size_invalid",)) == problems
 
 
 @pytest.mark.parametrize(("size", "fewer", "more"), [(2, 1, 3), (4, 3, 5), (6, 5, 7)])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.space import DAY, MONTH, Sample, space_of, time_left
+from clusters.core.space import DAY, MONTH, Sample, get_space_usage, seconds_until_full
 from tests import builders
 
 MB = 1_000_000
@@ -21,7 +21,7 @@ def grown(*sizes, every=DAY.every):
 
 def test_steady_growth_is_carried_on():
     day = grown(*range(100, 388))  # a MB in five minutes
-    left = time_left(day, QUOTA)
+    left = seconds_until_full(day, QUOTA)
     assert left == (2_000 - 387) * DAY.every
 
 
@@ -36,21 +36,21 @@ def test_steady_growth_is_carried_on():
     ],
 )
 def test_without_a_steady_pace_nothing_is_foretold(sizes, why):
-    assert time_left(grown(*sizes), QUOTA) is None, why
+    assert seconds_until_full(grown(*sizes), QUOTA) is None, why
 
 
 def test_growth_counts_from_the_last_defragmentation_on():
     samples = grown(*range(500, 900, 10), *range(100, 400, 10))
-    assert time_left(samples, QUOTA) == (2_000 - 390) / 10 * DAY.every
+    assert seconds_until_full(samples, QUOTA) == (2_000 - 390) / 10 * DAY.every
 
 
 def test_members_that_differ_a_little_are_no_defragmentation():
     samples = grown(*(100 + n - n % 3 for n in range(60)))
-    assert time_left(samples, 200 * MB) is not None
+    assert seconds_until_full(samples, 200 * MB) is not None
 
 
 def test_without_a_quota_it_is_never_full():
-    assert time_left(grown(*range(100, 200)), None) is None
+    assert seconds_until_full(grown(*range(100, 200)), None) is None
 
 
 def test_the_database_nearest_to_its_quota_counts():
@@ -61,14 +61,14 @@ def test_the_database_nearest_to_its_quota_counts():
         etcd2=builders.report(definition, "etcd2", db_size=8 * MB, quota=10 * MB),
         etcd3=builders.silence(definition, "etcd3"),
     )
-    space = space_of(definition, said)
+    space = get_space_usage(definition, said)
     assert space is not None
     assert (space.size, space.quota) == (8 * MB, 10 * MB)
 
 
 def test_no_limit_is_no_quota():
     definition = builders.spec(options={"quota_backend_bytes": -1})
-    space = space_of(definition, builders.reports(definition))
+    space = get_space_usage(definition, builders.reports(definition))
     assert space is not None
     assert space.quota is None
 

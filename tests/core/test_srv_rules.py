@@ -2,8 +2,8 @@
 
 import pytest
 
-from clusters.core.meeting_rules import meeting_problems
-from clusters.core.request import DiscoveryRequest, Places
+from clusters.core.meeting_rules import discovery_problems
+from clusters.core.request import DiscoveryRequest, DiscoveryResources
 from tests.builders import offer, offers, processes, request
 
 DOMAIN = {"domain": "ex.test"}
@@ -21,7 +21,7 @@ def problems(*hosts, network="", size=3, **given):
         size=size,
         discovery=DiscoveryRequest(**{**DOMAIN, **given}),
     )
-    found = meeting_problems(wanted, there, Places())
+    found = discovery_problems(wanted, there, DiscoveryResources())
     return [f"{problem.field}: {problem.code}" for problem in found]
 
 

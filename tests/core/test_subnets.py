@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 
 from clusters.core.subnets import (
     address_problems,
-    addresses_in,
+    allocate_addresses,
     free_subnet,
-    is_proposed,
+    is_auto_subnet,
     subnet_problem,
 )
 
@@ -74,14 +74,14 @@ def _overlaps(net, taken):
 
 
 def test_the_name_server_and_the_members_leave_the_gateway_alone():
-    assert addresses_in("10.213.7.0/24", 3) == (
+    assert allocate_addresses("10.213.7.0/24", 3) == (
         "10.213.7.2",
         ("10.213.7.11", "10.213.7.12", "10.213.7.13"),
     )
 
 
 def test_a_small_subnet_is_filled_from_below():
-    assert addresses_in("10.213.7.8/29", 3) == (
+    assert allocate_addresses("10.213.7.8/29", 3) == (
         "10.213.7.10",
         ("10.213.7.11", "10.213.7.12", "10.213.7.13"),
     )
@@ -98,7 +98,7 @@ def test_a_small_subnet_is_filled_from_below():
 def test_addresses_are_distinct_and_free_wherever_there_is_room(subnet, count):
     if subnet_problem(subnet, count):
         return
-    dns, members = addresses_in(subnet, count)
+    dns, members = allocate_addresses(subnet, count)
     every = {str(IPv4Network(subnet)[1]), dns, *members}
     assert len(every) == count + 2
     assert all(IPv4Address(address) in IPv4Network(subnet) for address in every)
@@ -200,4 +200,4 @@ def test_each_member_needs_an_address():
     ],
 )
 def test_a_subnet_that_the_panel_may_have_chosen_is_known(subnet, proposed):
-    assert is_proposed(subnet) is proposed
+    assert is_auto_subnet(subnet) is proposed

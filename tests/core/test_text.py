@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core.text import NOTHING, Text, quote, say, say_count
-from clusters.queries.texts import stored, translate
+from clusters.queries.texts import translate, translate_stored
 
 NESTED = say(
     "{host} cannot be used: {reason}", host="docker", reason=say("{n} errors", n=2)
@@ -51,7 +51,7 @@ def test_every_sentence_survives_the_database(value):
 
 def test_what_was_never_said_reads_as_nothing():
     assert Text.from_json(None) == Text.from_json({}) == NOTHING
-    assert stored(None) == stored({}) == translate(NOTHING) == ""
+    assert translate_stored(None) == translate_stored({}) == translate(NOTHING) == ""
 
 
 def test_words_from_outside_are_shown_as_they_are():

@@ -2,17 +2,17 @@
 
 import pytest
 
-from clusters.core.meeting import Ticket
-from clusters.core.request import DiscoveryRequest, Places, StoreOffer
+from clusters.core.meeting import DiscoveryConfig
+from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCandidate
 from clusters.core.spec import BootstrapMode, HostKind
 from clusters.core.ticketing import (
     attach_host,
+    build_discovery_config,
     default_port_pair,
-    draft_ticket,
-    member_address,
-    owner_of,
-    path_of,
-    store_of,
+    discovery_url_path,
+    find_store_by_url,
+    select_store,
+    store_url_for_members,
     v2_url,
     with_token,
 )
@@ -32,23 +32,23 @@ def store(name="meet", kind=HostKind.DOCKER, **given):
         "client_port": 23790,
         **given,
     }
-    return StoreOffer(name=name, **asked)
+    return StoreCandidate(name=name, **asked)
 
 
 def external(name="far", url="http://s.test:2379", **given):
     asked = {"protocol": "v2", "panel_url": url, "member_url": url, **given}
-    return StoreOffer(name=name, **asked)
+    return StoreCandidate(name=name, **asked)
 
 
 def places(*stores, **given):
-    return Places(stores={one.name: one for one in stores}, **given)
+    return DiscoveryResources(stores={one.name: one for one in stores}, **given)
 
 
 def ticket(mode, *stores, at=None, network="", **discovery):
     asked = request(
         bootstrap=mode, network=network, discovery=DiscoveryRequest(**discovery)
     )
-    return draft_ticket(asked, [at or offer()], places(*stores))
+    return build_discovery_config(asked, [at or offer()], places(*stores))
 
 
 # Where members reach a managed store
@@ -92,7 +92,7 @@ def test_members_reach_a_managed_store_by_the_nearest_way(
     there = store(kind=kind, bind_address=bind)
     chosen = [processes() if at == "local" else offer(at)]
     asked = request(hosts=(at,), network=network)
-    assert member_address(there, asked, chosen) == address
+    assert store_url_for_members(there, asked, chosen) == address
     assert attach_host(there, asked, chosen) == (there.host if attached else "")
 
 
@@ -110,7 +110,7 @@ def test_members_reach_a_managed_store_by_the_nearest_way(
 def test_members_reach_an_external_store_at_its_own_address(url, at, address):
     chosen = [processes() if at == "local" else offer(at)]
     there = external(url=url, protocol="v3")
-    assert member_address(there, request(hosts=(at,)), chosen) == address
+    assert store_url_for_members(there, request(hosts=(at,)), chosen) == address
     assert attach_host(there, request(hosts=(at,)), chosen) == ""
 
 
@@ -123,12 +123,12 @@ def test_a_store_on_the_same_host_that_is_ready_comes_first():
     near = store("c")
     v3 = store("d", protocol="v3")
     asked = request(bootstrap="discovery_v2")
-    assert store_of(asked, "v2", places(far, asleep, near, v3)).name == "c"
-    assert store_of(asked, "v2", places(far, asleep)).name == "b"
-    assert store_of(asked, "v3", places(far, v3)).name == "d"
-    assert store_of(asked, "v3", places(far)) is None
+    assert select_store(asked, "v2", places(far, asleep, near, v3)).name == "c"
+    assert select_store(asked, "v2", places(far, asleep)).name == "b"
+    assert select_store(asked, "v3", places(far, v3)).name == "d"
+    assert select_store(asked, "v3", places(far)) is None
     named = request(discovery=DiscoveryRequest(store="a"))
-    assert store_of(named, "v2", places(far, near)).name == "a"
+    assert select_store(named, "v2", places(far, near)).name == "a"
 
 
 @pytest.mark.parametrize(
@@ -143,25 +143,25 @@ def test_a_store_on_the_same_host_that_is_ready_comes_first():
 def test_a_url_of_ones_own_is_known_by_any_address_of_its_store(origin):
     there = store(bind_address="10.0.0.5")
     url = f"{origin}/v2/keys/discovery/{TOKEN}"
-    assert owner_of(url, places(there)) is there
+    assert find_store_by_url(url, places(there)) is there
 
 
 @pytest.mark.parametrize(
     "origin", ["http://meet:2380", "https://meet:2379", "http://meet", "http://a:2379"]
 )
 def test_a_url_of_another_place_is_a_strangers(origin):
-    assert owner_of(f"{origin}/v2/keys/t", places(store())) is None
+    assert find_store_by_url(f"{origin}/v2/keys/t", places(store())) is None
 
 
 # Tickets of each mode
 
 
 def test_static_members_need_no_ticket():
-    assert ticket("static", store()) == Ticket()
+    assert ticket("static", store()) == DiscoveryConfig()
 
 
 def test_a_fresh_token_is_not_chosen_with_the_draft():
-    assert ticket("discovery_v2", store()) == Ticket(
+    assert ticket("discovery_v2", store()) == DiscoveryConfig(
         store="meet", attach_on="docker", endpoints=(BY_NAME,)
     )
 
@@ -182,9 +182,9 @@ def test_a_whole_url_of_ones_own_stays_to_the_letter(path):
 
 
 def test_the_public_service_is_the_configured_one_unless_another_is_named():
-    public = Places(public_service="https://d.test")
+    public = DiscoveryResources(public_service="https://d.test")
     asked = request(bootstrap="discovery_public")
-    assert draft_ticket(asked, [offer()], public).service == "https://d.test"
+    assert build_discovery_config(asked, [offer()], public).service == "https://d.test"
     made = ticket("discovery_public", service="http://p.test/")
     assert (made.service, made.url, made.is_own) == ("http://p.test", "", False)
     url = f"http://q.test:8087/{TOKEN}"
@@ -195,7 +195,7 @@ def test_the_public_service_is_the_configured_one_unless_another_is_named():
 def test_v3_has_a_token_and_endpoints():
     there = external(url="http://a:1,http://b:2", protocol="v3")
     made = ticket("discovery_v3", there, token="mine")
-    assert made == Ticket(
+    assert made == DiscoveryConfig(
         store="far",
         token="mine",
         endpoints=("http://a:1", "http://b:2"),
@@ -205,7 +205,7 @@ def test_v3_has_a_token_and_endpoints():
 
 def test_a_managed_zone_has_a_subnet_and_a_name_server():
     made = ticket("dns_srv", domain="Ex.Test.", subnet="10.213.7.0/24")
-    assert made == Ticket(
+    assert made == DiscoveryConfig(
         domain="ex.test",
         dns="managed",
         name_servers=("10.213.7.2",),
@@ -226,7 +226,7 @@ def test_an_external_zone_has_the_name_servers_of_its_keeper():
 
 
 def test_a_token_of_this_attempt_is_in_the_url_or_beside_the_endpoints():
-    fresh = Ticket(store="meet", endpoints=(BY_NAME,))
+    fresh = DiscoveryConfig(store="meet", endpoints=(BY_NAME,))
     v2 = with_token(fresh, BootstrapMode.DISCOVERY_V2, "t")
     assert (v2.url, v2.token) == (f"{BY_NAME}/v2/keys/_etcd/registry/t", "")
     v3 = with_token(fresh, BootstrapMode.DISCOVERY_V3, "t")
@@ -235,8 +235,8 @@ def test_a_token_of_this_attempt_is_in_the_url_or_beside_the_endpoints():
 
 def test_a_registry_knows_a_url_by_its_path():
     assert v2_url(f"{BY_NAME}/", "t") == f"{BY_NAME}/v2/keys/_etcd/registry/t"
-    assert path_of(v2_url(BY_NAME, "t")) == "/v2/keys/_etcd/registry/t"
-    assert path_of("nonsense") == ""
+    assert discovery_url_path(v2_url(BY_NAME, "t")) == "/v2/keys/_etcd/registry/t"
+    assert discovery_url_path("nonsense") == ""
 
 
 @pytest.mark.parametrize(

@@ -3,8 +3,8 @@
 import pytest
 
 from clusters.core.operations import OPERATIONS
-from clusters.core.plan import Step, StepKind, on
-from clusters.core.plan.turns import Course, turns_of
+from clusters.core.plan import Step, StepKind, member_step
+from clusters.core.plan.turns import RolloutProgress, split_into_turns
 from clusters.core.text import say
 from tests import builders
 
@@ -18,14 +18,18 @@ def plan():
     pull = Step(kind=StepKind.PULL_IMAGE, target="3.6.17", host=first.host, cause=CAUSE)
     kept = Step(kind=StepKind.COMMIT_VERSION, target="a", cause=CAUSE)
     restart = (StepKind.STOP_MEMBER, StepKind.START_MEMBER)
-    each = [on(member, kind, CAUSE) for member in (second, first) for kind in restart]
+    each = [
+        member_step(member, kind, CAUSE)
+        for member in (second, first)
+        for kind in restart
+    ]
     return [pull, *each, kept]
 
 
 @pytest.fixture
 def course(plan):
-    turns = turns_of(plan, {"etcd1", "etcd2", "etcd3"})
-    return lambda begun, done: Course(turns=turns, begun=begun, done=done)
+    turns = split_into_turns(plan, {"etcd1", "etcd2", "etcd3"})
+    return lambda begun, done: RolloutProgress(turns=turns, begun=begun, done=done)
 
 
 def test_all_steps_of_a_member_are_its_turn(course):
@@ -56,16 +60,16 @@ def test_between_two_turns_everybody_is_there(course, begun, done, is_between, t
 
 def test_who_has_two_turns_is_changed_after_the_second(plan):
     twice = [*plan, *plan[1:]]
-    turns = turns_of(twice, {"etcd1", "etcd2"})
+    turns = split_into_turns(twice, {"etcd1", "etcd2"})
     assert [turn.number for turn in turns] == [1, 1, 2, 2]
-    after_one_round = Course(turns=turns, begun=6, done=6)
+    after_one_round = RolloutProgress(turns=turns, begun=6, done=6)
     assert after_one_round.changed == frozenset()
-    assert Course(turns=turns, begun=8, done=8).changed == {"etcd2"}
+    assert RolloutProgress(turns=turns, begun=8, done=8).changed == {"etcd2"}
 
 
 def test_a_member_with_the_name_of_the_cluster_is_told_from_it(plan):
     """What is done to the whole cluster has no host."""
-    assert all(turn.member != "a" for turn in turns_of(plan, {"a", "etcd1"}))
+    assert all(turn.member != "a" for turn in split_into_turns(plan, {"a", "etcd1"}))
 
 
 def test_how_far_it_is_counts_members(course):

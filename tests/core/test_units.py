@@ -1,11 +1,11 @@
 import pytest
 
-from clusters.core.units import line, units_of
+from clusters.core.units import export_units, format_exec_line
 from tests.builders import offer, processes, spec
 
 
 def test_a_process_has_a_user_and_a_folder_of_its_own():
-    units = units_of(spec(processes(), size=1, version="3.6.17"))
+    units = export_units(spec(processes(), size=1, version="3.6.17"))
     assert units == {
         "a-etcd1.service": "\n".join(
             [
@@ -63,7 +63,7 @@ def test_a_process_has_a_user_and_a_folder_of_its_own():
 
 
 def test_a_container_is_restarted_by_systemd_alone():
-    text = units_of(spec())["a-etcd2.service"]
+    text = export_units(spec())["a-etcd2.service"]
     assert "Requires=docker.service\n" in text
     assert "ExecStartPre=-/usr/bin/docker network create a-net\n" in text
     assert "ExecStartPre=-/usr/bin/docker rm --force a-etcd2\n" in text
@@ -73,7 +73,7 @@ def test_a_container_is_restarted_by_systemd_alone():
 
 
 def test_members_that_start_together_make_one_network():
-    units = units_of(spec())
+    units = export_units(spec())
     after = [
         line
         for text in units.values()
@@ -89,18 +89,18 @@ def test_members_that_start_together_make_one_network():
 
 @pytest.mark.parametrize("host", [offer(), processes()])
 def test_the_unit_says_how_to_start_the_members_together(host):
-    for text in units_of(spec(host)).values():
+    for text in export_units(spec(host)).values():
         assert "#   systemctl enable --now a-etcd1 a-etcd2 a-etcd3\n" in text
 
 
 def test_a_machine_starts_the_members_that_it_has():
     definition = spec(offer("one"), offer("two"), network="overlay")
-    text = units_of(definition)["a-etcd3.service"]
+    text = export_units(definition)["a-etcd3.service"]
     assert "#   systemctl enable --now a-etcd1 a-etcd3\n" in text
 
 
 def test_an_existing_network_is_not_made():
-    text = units_of(spec(network="etcd-net"))["a-etcd2.service"]
+    text = export_units(spec(network="etcd-net"))["a-etcd2.service"]
     assert "network create" not in text
     assert "After=docker.service\n" in text
 
@@ -118,4 +118,4 @@ def test_an_existing_network_is_not_made():
     ],
 )
 def test_words_are_quoted_as_systemd_reads_them(word, written):
-    assert line(word) == written
+    assert format_exec_line(word) == written

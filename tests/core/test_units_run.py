@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import pytest
 
-from clusters.core.units import units_of
+from clusters.core.units import export_units
 from tests.builders import offer, processes, spec
 from tests.core.systemd import PRIVATE, Unit, complaints
 from tests.meeting.program import await_true
@@ -35,9 +35,9 @@ def files(tmp_path):
 
 
 def written(definition, folder):
-    for name, text in units_of(definition).items():
+    for name, text in export_units(definition).items():
         (folder / name).write_text(text)
-    return [folder / name for name in units_of(definition)]
+    return [folder / name for name in export_units(definition)]
 
 
 class Notified:

@@ -4,32 +4,36 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.concern import Code, Concern
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.health import ClusterState, MemberStatus
 from clusters.core.text import say
-from clusters.core.verdict import MemberNow, verdict
+from clusters.core.verdict import MemberHealth, summarize_health
 from tests.builders import members_now
 
 STARTED, UNREACHABLE = MemberStatus.STARTED, MemberStatus.UNREACHABLE
 UNSTARTED, LOST = MemberStatus.UNSTARTED, MemberStatus.LOST
-FULL = Concern(
-    code=Code.NO_SPACE,
+FULL = HealthIssue(
+    code=IssueCode.NO_SPACE,
     what=say("No writes: the database is full."),
     do=say("Make room."),
     commands=("etcdctl defrag",),
 )
-STRANGER = Concern(
-    code=Code.FOREIGN_PROCESS, what=say("Port 1 is taken."), do=say("Stop it.")
+STRANGER = HealthIssue(
+    code=IssueCode.FOREIGN_PROCESS, what=say("Port 1 is taken."), do=say("Stop it.")
 )
 RESTARTS = (
     "The panel restarts stopped members whose data is intact, at most three times in "
     "ten minutes."
 )
-LOGIN = Concern(code=Code.AUTH_ON, what=say("There is a login."), is_threat=False)
+LOGIN = HealthIssue(
+    code=IssueCode.AUTH_ON, what=say("There is a login."), is_threat=False
+)
 
 
 def words(statuses, serving, *concerns, restarts=True):
-    judged = verdict(members_now(statuses, serving), concerns, restarts=restarts)
+    judged = summarize_health(
+        members_now(statuses, serving), concerns, restarts=restarts
+    )
     return judged.state, str(judged.what), str(judged.why), str(judged.do)
 
 
@@ -70,19 +74,19 @@ def test_nothing_is_promised_that_the_panel_will_not_do():
 
 def test_what_the_last_lines_of_a_member_ask_for_is_said_of_the_cluster():
     serving = members_now([STARTED, STARTED], 2)
-    damaged = MemberNow(
+    damaged = MemberHealth(
         name="etcd3", status=MemberStatus.CRASH_LOOP, advice=say("Restore it.")
     )
-    assert str(verdict([*serving, damaged]).do) == "Restore it."
+    assert str(summarize_health([*serving, damaged]).do) == "Restore it."
 
 
 def test_without_a_quorum_each_member_is_told_apart():
     members = [
-        MemberNow(name="etcd1", status=UNSTARTED),
-        MemberNow(name="etcd2", status=UNSTARTED),
-        MemberNow(name="etcd3", status=STARTED, error="no leader"),
+        MemberHealth(name="etcd1", status=UNSTARTED),
+        MemberHealth(name="etcd2", status=UNSTARTED),
+        MemberHealth(name="etcd3", status=STARTED, error="no leader"),
     ]
-    judged = verdict(members)
+    judged = summarize_health(members)
     assert judged.state == "no_quorum"
     assert str(judged.what) == "No quorum: 0 of 3 members serving, 2 needed."
     assert str(judged.why) == (
@@ -136,7 +140,7 @@ def test_what_was_not_looked_at_is_not_judged(statuses):
 
 
 def test_a_threat_comes_first_and_makes_a_whole_cluster_ill():
-    judged = verdict(members_now([STARTED] * 3, 3), (FULL, LOGIN))
+    judged = summarize_health(members_now([STARTED] * 3, 3), (FULL, LOGIN))
     assert (judged.state, judged.code) == ("degraded", "no_space")
     assert str(judged.what) == "No writes: the database is full."
     assert str(judged.why) == "3 of 3 members healthy; survives 1 more failure."
@@ -158,15 +162,15 @@ def test_a_threat_and_a_member_that_is_down_are_both_told():
 
 
 def test_a_lost_quorum_comes_before_everything_but_says_who_has_a_port():
-    taken = [MemberNow(name="etcd1", status=UNREACHABLE, is_port_taken=True)]
-    judged = verdict(taken, (STRANGER,))
+    taken = [MemberHealth(name="etcd1", status=UNREACHABLE, is_port_taken=True)]
+    judged = summarize_health(taken, (STRANGER,))
     assert (judged.state, judged.code) == ("no_quorum", "stranger")
     assert str(judged.what) == (
         "No quorum: the only member is not serving. Port 1 is taken."
     )
     assert str(judged.why) == "1 member is not serving: etcd1 (its port is in use)."
     assert str(judged.do) == "Stop it."
-    judged = verdict(members_now([UNSTARTED] * 3, 0), (FULL,))
+    judged = summarize_health(members_now([UNSTARTED] * 3, 0), (FULL,))
     assert (judged.state, judged.code, judged.notes) == (
         "no_quorum",
         "no_space",
@@ -175,7 +179,7 @@ def test_a_lost_quorum_comes_before_everything_but_says_who_has_a_port():
 
 
 def test_a_login_is_no_illness():
-    judged = verdict(members_now([STARTED] * 3, 3), (LOGIN,))
+    judged = summarize_health(members_now([STARTED] * 3, 3), (LOGIN,))
     assert (judged.state, judged.code, judged.notes) == ("healthy", "auth_on", (LOGIN,))
 
 
@@ -183,7 +187,7 @@ def test_a_login_is_no_illness():
 def test_a_cluster_serves_exactly_as_long_as_its_majority_does(size, data):
     serving = data.draw(st.integers(min_value=0, max_value=size))
     down = size - serving
-    judged = verdict(members_now([STARTED] * serving + [LOST] * down, serving))
+    judged = summarize_health(members_now([STARTED] * serving + [LOST] * down, serving))
     serves = judged.state in {ClusterState.HEALTHY, ClusterState.DEGRADED}
     assert serves == (serving > size / 2)
     assert (judged.state == ClusterState.HEALTHY) == (down == 0)

@@ -5,20 +5,20 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.dns import (
-    LONGEST_DOMAIN,
-    LONGEST_SERVICE_NAME,
+    MAX_DOMAIN_LENGTH,
+    MAX_SERVICE_NAME_LENGTH,
     Zone,
     ZoneMember,
     address_records,
     client_records,
     domain_problem,
     name_server_problem,
-    plain_domain,
+    normalize_domain,
     server_records,
     service_name_problem,
     zone_lines,
 )
-from clusters.core.meeting import AddressRecord, SrvRecord, Ticket
+from clusters.core.meeting import AddressRecord, DiscoveryConfig, SrvRecord
 from clusters.core.spec import BootstrapMode
 from tests.builders import spec
 
@@ -52,14 +52,14 @@ ONE_MACHINE = Zone(
 
 
 def test_a_member_is_named_below_the_domain():
-    ticket = Ticket(domain="ex.test")
+    ticket = DiscoveryConfig(domain="ex.test")
     cluster = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
     assert cluster.host_name(cluster.members[0]) == "etcd1.ex.test"
 
 
 def test_a_domain_is_kept_without_its_last_dot_and_in_lower_case():
-    assert plain_domain(" Example.COM. ") == "example.com"
-    assert plain_domain("example.com") == "example.com"
+    assert normalize_domain(" Example.COM. ") == "example.com"
+    assert normalize_domain("example.com") == "example.com"
 
 
 @pytest.mark.parametrize(
@@ -118,9 +118,9 @@ def test_a_part_that_is_none_is_named(domain, label):
 
 
 def test_a_domain_leaves_room_for_the_longest_name_below_it():
-    longest = ".".join(["a" * 60, "b" * 60, "c" * (LONGEST_DOMAIN - 122)])
-    zone = Zone(domain=longest, members=(), service_name="s" * LONGEST_SERVICE_NAME)
-    assert len(longest) == LONGEST_DOMAIN == 184
+    longest = ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])
+    zone = Zone(domain=longest, members=(), service_name="s" * MAX_SERVICE_NAME_LENGTH)
+    assert len(longest) == MAX_DOMAIN_LENGTH == 184
     assert domain_problem(longest) is None
     assert len(zone.https_name) == 253
     assert max(len(label) for label in zone.https_name.split(".")) == 63

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.dns import Zone, ZoneMember, ZoneSeen
-from clusters.core.dns.findings import compare, zone_findings
+from clusters.core.dns import ObservedZone, Zone, ZoneMember
+from clusters.core.dns.findings import compare_zone, zone_findings
 from clusters.core.findings import FindingLevel
 from clusters.core.meeting import SrvRecord
 from clusters.core.text import say
@@ -35,7 +35,7 @@ def peers(*ends, name=PEERS):
     )
 
 
-RIGHT = ZoneSeen(
+RIGHT = ObservedZone(
     srv={
         PEERS: peers(("n1.ex.test", 2380), ("n2.ex.test", 2380)),
         HTTPS: (),
@@ -64,7 +64,7 @@ def codes(findings):
 
 
 def test_a_zone_that_is_right_is_told_with_every_address_and_port():
-    assert told(compare(ZONE, RIGHT, SERVER)) == [
+    assert told(compare_zone(ZONE, RIGHT, SERVER)) == [
         (
             "zone_complete",
             "pass",
@@ -79,11 +79,11 @@ def test_a_zone_that_is_right_is_told_with_every_address_and_port():
 
 def test_priority_and_weight_make_no_difference():
     said = seen(("n2.ex.test", 2380, 20), ("n1.ex.test", 2380, 10))
-    assert codes(compare(ZONE, said, SERVER)) == ["pass zone_complete"]
+    assert codes(compare_zone(ZONE, said, SERVER)) == ["pass zone_complete"]
 
 
 def test_a_missing_record_is_named_with_its_target_and_port():
-    assert told(compare(ZONE, seen(("n1.ex.test", 2380)), SERVER)) == [
+    assert told(compare_zone(ZONE, seen(("n1.ex.test", 2380)), SERVER)) == [
         (
             "srv_missing",
             "block",
@@ -100,7 +100,7 @@ def test_a_missing_record_is_named_with_its_target_and_port():
 
 
 def test_without_any_record_each_is_missing():
-    found = compare(ZONE, ZoneSeen(), SERVER)
+    found = compare_zone(ZONE, ObservedZone(), SERVER)
     assert codes(found) == [
         "block srv_missing",
         "block srv_missing",
@@ -117,7 +117,7 @@ def test_a_record_that_leads_to_nobody_would_be_counted():
         ("n9.ex.test", 2380),
         addresses={"n9.ex.test": ("10.213.7.19",)},
     )
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_extra",
             "block",
@@ -133,7 +133,7 @@ def test_a_record_that_leads_to_nobody_would_be_counted():
 
 def test_a_record_whose_target_has_no_address_is_passed_over():
     said = seen(("n1.ex.test", 2380), ("n2.ex.test", 2380), ("gone.ex.test", 2380))
-    found = compare(ZONE, said, SERVER)
+    found = compare_zone(ZONE, said, SERVER)
     assert codes(found) == ["pass zone_complete", "warn srv_extra"]
     assert str(found[1].text) == (
         "10.0.0.53: an SRV record _etcd-server._tcp.ex.test points to "
@@ -144,7 +144,7 @@ def test_a_record_whose_target_has_no_address_is_passed_over():
 
 def test_a_wrong_port_is_told_beside_the_right_one():
     said = seen(("n1.ex.test", 2380), ("n2.ex.test", 2390))
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_wrong_port",
             "block",
@@ -163,7 +163,7 @@ def test_another_name_of_the_same_address_is_a_wrong_target():
         ("box.ex.test", 2380),
         addresses={"box.ex.test": ("10.213.7.12",)},
     )
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_wrong_target",
             "block",
@@ -184,7 +184,7 @@ def test_another_name_beside_the_right_one_is_one_too_many():
         ("box.ex.test", 2380),
         addresses={"box.ex.test": ("10.213.7.12",)},
     )
-    assert codes(compare(ZONE, said, SERVER)) == ["block srv_extra"]
+    assert codes(compare_zone(ZONE, said, SERVER)) == ["block srv_extra"]
 
 
 def test_a_record_to_another_machine_is_missing_here_and_too_much_there():
@@ -193,7 +193,7 @@ def test_a_record_to_another_machine_is_missing_here_and_too_much_there():
         ("n9.ex.test", 2380),
         addresses={"n9.ex.test": ("10.213.7.19",)},
     )
-    assert codes(compare(ZONE, said, SERVER)) == [
+    assert codes(compare_zone(ZONE, said, SERVER)) == [
         "block srv_missing",
         "block srv_extra",
     ]
@@ -207,11 +207,11 @@ def test_one_wrong_record_is_not_the_mistake_of_two_members():
             for name, at in (("a", 23800), ("b", 23801))
         ),
     )
-    said = ZoneSeen(
+    said = ObservedZone(
         srv={PEERS: peers(("box.ex.test", 9))},
         addresses={"box.ex.test": ("127.0.0.1",)},
     )
-    assert codes(compare(alike, said, SERVER))[:2] == [
+    assert codes(compare_zone(alike, said, SERVER))[:2] == [
         "block srv_wrong_port",
         "block srv_missing",
     ]
@@ -219,7 +219,7 @@ def test_one_wrong_record_is_not_the_mistake_of_two_members():
 
 def test_the_same_record_twice_stops_every_member():
     said = seen(("n1.ex.test", 2380), ("n2.ex.test", 2380), ("n2.ex.test", 2380, 10))
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_twice",
             "block",
@@ -237,7 +237,7 @@ def test_records_of_https_peers_are_added_up():
         RIGHT,
         srv={**RIGHT.srv, HTTPS: peers(("n1.ex.test", 2380), ("x", 1), name=HTTPS)},
     )
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_https_too",
             "block",
@@ -253,7 +253,7 @@ def test_records_of_https_peers_are_added_up():
 
 def test_records_of_https_peers_that_lead_nowhere_only_warn():
     said = replace(RIGHT, srv={**RIGHT.srv, HTTPS: peers(("x", 1), name=HTTPS)})
-    assert codes(compare(ZONE, said, SERVER)) == [
+    assert codes(compare_zone(ZONE, said, SERVER)) == [
         "pass zone_complete",
         "warn srv_https_too",
     ]
@@ -261,7 +261,7 @@ def test_records_of_https_peers_that_lead_nowhere_only_warn():
 
 def test_a_missing_address_is_told_with_the_one_that_is_wanted():
     said = replace(RIGHT, addresses={"n1.ex.test": ("10.213.7.11",)})
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "address_missing",
             "block",
@@ -284,7 +284,7 @@ def test_a_missing_address_is_told_with_the_one_that_is_wanted():
 )
 def test_a_wrong_address_is_told_beside_the_right_one(got, told_as):
     said = replace(RIGHT, addresses={**ADDRESSES, "n2.ex.test": got})
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "address_wrong",
             "block",
@@ -304,7 +304,7 @@ def test_a_name_that_the_server_would_not_speak_of_is_not_called_missing():
         addresses={"n1.ex.test": ("10.213.7.11",)},
         refused={"n2.ex.test": "SERVFAIL"},
     )
-    assert told(compare(ZONE, said, SERVER)) == [
+    assert told(compare_zone(ZONE, said, SERVER)) == [
         (
             "dns_failed",
             "block",
@@ -316,7 +316,7 @@ def test_a_name_that_the_server_would_not_speak_of_is_not_called_missing():
 
 def test_no_word_on_https_peers_is_no_fault():
     said = replace(RIGHT, refused={HTTPS: "REFUSED"})
-    assert codes(compare(ZONE, said, SERVER)) == ["pass zone_complete"]
+    assert codes(compare_zone(ZONE, said, SERVER)) == ["pass zone_complete"]
 
 
 def test_records_of_clients_are_only_noted():
@@ -327,7 +327,7 @@ def test_records_of_clients_are_only_noted():
             CLIENTS: peers(("n1.ex.test", 2379), ("n9.ex.test", 2379), name=CLIENTS),
         },
     )
-    assert told(compare(ZONE, said, SERVER))[1:] == [
+    assert told(compare_zone(ZONE, said, SERVER))[1:] == [
         (
             "client_srv_missing",
             "note",
@@ -342,7 +342,7 @@ def test_records_of_clients_are_only_noted():
 
 
 def test_every_finding_names_the_server_and_the_name():
-    for finding in compare(ZONE, ZoneSeen(), SERVER):
+    for finding in compare_zone(ZONE, ObservedZone(), SERVER):
         assert finding.data["server"] == SERVER
         assert finding.data["name"].endswith("ex.test")
 
@@ -375,7 +375,7 @@ def test_servers_may_differ_in_what_members_do_not_need():
     assert codes(found) == ["pass zone_complete"]
 
 
-SILENT = ZoneSeen(
+SILENT = ObservedZone(
     code="dns_unreachable", why=say("It is silent."), advice=say("Wake it.")
 )
 

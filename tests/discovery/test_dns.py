@@ -13,10 +13,10 @@ import dns.rrset
 import pytest
 
 from clusters.core.dns import (
-    LONGEST_DOMAIN,
+    MAX_DOMAIN_LENGTH,
+    ObservedZone,
     Zone,
     ZoneMember,
-    ZoneSeen,
     address_records,
     client_records,
     server_records,
@@ -25,7 +25,7 @@ from clusters.core.dns.coredns import corefile, zone_file
 from clusters.core.dns.findings import zone_findings
 from clusters.core.errors import Unavailable
 from clusters.core.meeting import AddressRecord, SrvRecord
-from clusters.core.subnets import addresses_in
+from clusters.core.subnets import allocate_addresses
 from clusters.discovery.dns import Resolver
 from tests.meeting.name_server import Mood, name_server
 from tests.meeting.program import Program, await_true
@@ -42,7 +42,7 @@ PATIENCE = 10.0
 
 
 def zone_of(count, domain="ex.test"):
-    _, addresses = addresses_in(SUBNET, count)
+    _, addresses = allocate_addresses(SUBNET, count)
     names = [f"n{place}" for place in range(1, count + 1)]
     members = [
         ZoneMember(name=name, fqdn=f"{name}.{domain}", address=address)
@@ -70,7 +70,7 @@ def codes(zone, seen):
 
 def test_a_zone_is_seen_as_it_is():
     with name_server("ex.test", RECORDS) as server:
-        assert look(server) == ZoneSeen(
+        assert look(server) == ObservedZone(
             srv={
                 "_etcd-server._tcp.ex.test": server_records(ZONE),
                 "_etcd-server-ssl._tcp.ex.test": (),
@@ -193,7 +193,7 @@ def test_a_server_that_cuts_its_answers_short_is_asked_over_tcp():
 
 
 def test_the_longest_names_of_the_largest_cluster_are_read_whole():
-    domain = ".".join(["a" * 60, "b" * 60, "c" * (LONGEST_DOMAIN - 122)])
+    domain = ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])
     zone = zone_of(7, domain)
     records = (*server_records(zone), *client_records(zone), *address_records(zone))
     with name_server(domain, records) as server:
@@ -469,7 +469,7 @@ def coredns(tmp_path, zone, text):
     [
         ZONE,
         replace(ZONE, service_name="blue"),
-        zone_of(7, ".".join(["a" * 60, "b" * 60, "c" * (LONGEST_DOMAIN - 122)])),
+        zone_of(7, ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])),
         zone_of(1, "internal"),
     ],
     ids=["three", "a service of its own", "the largest", "one label"],

@@ -8,7 +8,7 @@ import pytest
 
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
-from clusters.etcd.http import LONGEST_ANSWER, MOST_QUOTED, Caller
+from clusters.etcd.http import MAX_QUOTE_LENGTH, MAX_RESPONSE_BYTES, HttpClient
 from tests.discovery.raw_server import (
     answer,
     drips,
@@ -31,13 +31,13 @@ def silence(reason):
 
 @pytest.fixture
 def caller():
-    with Caller(60, silence) as caller:
+    with HttpClient(60, silence) as caller:
         yield caller
 
 
 @pytest.fixture
 def impatient():
-    with Caller(0.5, silence) as caller:
+    with HttpClient(0.5, silence) as caller:
         yield caller
 
 
@@ -67,7 +67,7 @@ def test_a_form_is_sent_as_members_send_it(caller):
 def test_an_endless_body_is_cut(caller):
     with raw_server(pours(ENDLESS)) as server:
         found = caller.get(server.url)
-    assert (len(found.body), found.is_truncated) == (LONGEST_ANSWER, True)
+    assert (len(found.body), found.is_truncated) == (MAX_RESPONSE_BYTES, True)
 
 
 def test_a_body_that_announces_gigabytes_is_cut(caller):
@@ -193,7 +193,7 @@ def test_nothing_is_taken_from_the_environment(monkeypatch, caller):
     nobody = f"http://127.0.0.1:{free_port()}"
     for name in ("HTTP_PROXY", "http_proxy", "ALL_PROXY"):
         monkeypatch.setenv(name, nobody)
-    with raw_server(says(answer("hello"))) as server, Caller(60, silence) as fresh:
+    with raw_server(says(answer("hello"))) as server, HttpClient(60, silence) as fresh:
         assert fresh.get(server.url).text == "hello"
 
 
@@ -203,7 +203,7 @@ def test_what_was_said_is_quoted_short_and_clean(caller):
         quoted = str(caller.get(server.url).summary)
     assert quoted.isprintable()
     assert quoted.startswith("it answered 200: a")
-    assert len(quoted) <= MOST_QUOTED + len("it answered 200: ")
+    assert len(quoted) <= MAX_QUOTE_LENGTH + len("it answered 200: ")
 
 
 def test_of_a_page_only_the_status_is_said(caller):

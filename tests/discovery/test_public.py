@@ -6,9 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from clusters.core.addresses import read_url
+from clusters.core.addresses import parse_url
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import Ticket, TokenSeen
+from clusters.core.meeting import DiscoveryConfig, ObservedToken
 from clusters.discovery.flags import v2_flags
 from clusters.discovery.public import LIFETIME, PublicService
 from tests.discovery.raw_server import answer, is_silent, pours, raw_server, says
@@ -35,7 +35,7 @@ def panel(real):
 
 
 def path_of(url):
-    return read_url(url).path
+    return parse_url(url).path
 
 
 def refusal_of(ask):
@@ -58,11 +58,11 @@ def test_each_token_is_new_and_has_its_size(real, panel):
     assert len(urls) == 5
     for url in urls:
         assert re.fullmatch(re.escape(real.url) + "/[0-9a-f]{32}", url)
-        assert panel.inspect(path_of(url)) == TokenSeen(size="3")
+        assert panel.inspect(path_of(url)) == ObservedToken(size="3")
 
 
 def test_a_token_that_was_made_by_hand_is_seen(real, panel):
-    assert panel.inspect(path_of(real.new(5))) == TokenSeen(size="5")
+    assert panel.inspect(path_of(real.new(5))) == ObservedToken(size="5")
 
 
 def test_a_token_that_nobody_made_is_none(panel):
@@ -71,14 +71,14 @@ def test_a_token_that_nobody_made_is_none(panel):
 
 def test_an_address_may_end_with_a_slash(real):
     with PublicService(f"{real.url}/", PATIENCE) as panel:
-        assert panel.inspect(path_of(panel.create_token(1))) == TokenSeen(size="1")
+        assert panel.inspect(path_of(panel.create_token(1))) == ObservedToken(size="1")
 
 
 def test_members_are_seen_as_they_register(real, panel):
     with hand("3.6") as members:
         url = panel.create_token(2)
         for name in ("hand1", "hand2"):
-            members.start(name, *v2_flags(Ticket(url=url)))
+            members.start(name, *v2_flags(DiscoveryConfig(url=url)))
             await_true(
                 lambda n=name: (
                     n in [r.name for r in panel.inspect(path_of(url)).registrations]

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.meeting import Registration, TokenSeen
-from clusters.discovery.registry import look_at, read_registration
+from clusters.core.meeting import ObservedToken, Registration
+from clusters.discovery.registry import read_registration, read_v2_token
 
 
 @pytest.mark.parametrize(
@@ -39,7 +39,7 @@ def test_whatever_stands_there_is_read_and_can_be_shown(member_id, value):
 )
 def test_a_folder_of_anything_else_has_no_members(nodes):
     answers = {"/t": {"nodes": nodes}, "/t/_config/size": {"value": "3"}}
-    assert look_at("/t", answers.get) == TokenSeen(size="3")
+    assert read_v2_token("/t", answers.get) == ObservedToken(size="3")
 
 
 def test_members_without_an_index_come_first_and_break_nothing():
@@ -47,5 +47,5 @@ def test_members_without_an_index_come_first_and_break_nothing():
         {"key": "/t/2", "value": "b=u", "createdIndex": 7},
         {"key": "/t/1", "value": "a=u", "createdIndex": "x"},
     ]
-    seen = look_at("/t", {"/t": {"nodes": nodes}}.get)
+    seen = read_v2_token("/t", {"/t": {"nodes": nodes}}.get)
     assert [found.member_id for found in seen.registrations] == ["1", "2"]

@@ -5,7 +5,7 @@ import threading
 import pytest
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import REGISTRY, V2_KEYS, Registration, TokenSeen
+from clusters.core.meeting import REGISTRY, V2_KEYS, ObservedToken, Registration
 from clusters.discovery.v2 import V2Store
 from tests.discovery.raw_server import answer, is_silent, raw_server, says
 from tests.meeting.hand import hand
@@ -47,7 +47,7 @@ def test_a_token_that_nobody_made_is_none(panel):
 def test_a_size_that_was_written_is_what_the_store_holds(store, panel):
     panel.write_size(path_of("sized"), 3)
     assert store.size("sized") == "3"
-    assert panel.inspect(path_of("sized")) == TokenSeen(size="3")
+    assert panel.inspect(path_of("sized")) == ObservedToken(size="3")
 
 
 def test_the_same_size_may_be_written_again(store, panel):
@@ -87,7 +87,7 @@ def test_sizes_of_many_writers_are_one(store, panel):
 @pytest.mark.parametrize("size", ["0", "abc", "-1", " "])
 def test_a_size_that_is_none_is_shown_as_it_is(store, panel, size):
     token = store.new_token(size)
-    assert panel.inspect(path_of(token)) == TokenSeen(size=size)
+    assert panel.inspect(path_of(token)) == ObservedToken(size=size)
 
 
 def test_registrations_come_in_the_order_in_which_members_came(store, panel):
@@ -127,7 +127,7 @@ def test_what_no_member_would_write_still_counts_as_registered(store, panel, val
 def test_any_prefix_of_a_token_will_do(store, panel):
     path = f"{V2_KEYS}/discovery/6c007a14875d53d9bf0ef5a6fc0257c817f0fb83"
     panel.write_size(path, 3)
-    assert panel.inspect(path) == TokenSeen(size="3")
+    assert panel.inspect(path) == ObservedToken(size="3")
     panel.delete_token(path)
     assert panel.inspect(path) is None
 
@@ -181,7 +181,7 @@ def test_many_threads_use_one_store(store, panel):
         thread.start()
     for thread in threads:
         thread.join()
-    assert seen == [TokenSeen(size="3")] * 160
+    assert seen == [ObservedToken(size="3")] * 160
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
@@ -209,7 +209,7 @@ def test_a_store_that_was_started_again_is_asked_over_a_new_connection():
             panel.inspect(path_of("lasting"))
         assert silence.value.code == "store_unreachable"
         store.start()
-        assert panel.inspect(path_of("lasting")) == TokenSeen(size="3")
+        assert panel.inspect(path_of("lasting")) == ObservedToken(size="3")
 
 
 def test_a_frozen_store_is_unavailable():

@@ -8,15 +8,15 @@ import pytest
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import (
     REGISTRY,
+    DiscoveryConfig,
+    ObservedStore,
+    ObservedToken,
     Registration,
     StoreAccess,
-    StoreSeen,
-    Ticket,
-    TokenSeen,
 )
 from clusters.discovery.flags import v3_flags
 from clusters.discovery.v3 import V3Store
-from clusters.etcd.keys import RpcRefusal
+from clusters.etcd.keys import RpcCallError
 from tests.discovery.raw_server import answer, is_silent, raw_server, says
 from tests.meeting.certificates import make_certificates
 from tests.meeting.hand import hand
@@ -86,7 +86,7 @@ def test_a_size_that_was_written_is_what_the_store_holds(store, panel):
     for _ in range(2):
         panel.write_size("sized", 3)
     assert store.keys(f"{REGISTRY}/sized") == {f"{REGISTRY}/sized/_config/size": "3"}
-    assert panel.inspect("sized") == TokenSeen(size="3")
+    assert panel.inspect("sized") == ObservedToken(size="3")
 
 
 def test_another_size_is_never_overwritten(store, panel):
@@ -120,7 +120,7 @@ def test_sizes_of_many_writers_are_one(store, panel):
 def test_a_size_that_is_none_is_shown_as_it_is(store, panel, size):
     token = store.new_token("0")
     store.etcdctl("put", f"{REGISTRY}/{token}/_config/size", "--", size)
-    assert panel.inspect(token) == TokenSeen(size=size)
+    assert panel.inspect(token) == ObservedToken(size=size)
 
 
 def test_registrations_come_in_the_order_in_which_members_came(store, panel):
@@ -148,7 +148,7 @@ def test_members_without_a_size_are_seen(store, panel):
 def test_a_note_under_a_token_is_no_member(store, panel):
     token = store.new_token(3)
     store.register(token, "0", "made by the night job")
-    assert panel.inspect(token) == TokenSeen(size="3")
+    assert panel.inspect(token) == ObservedToken(size="3")
     store.register(token, "1", "a=http://10.0.0.1:2380")
     assert [found.name for found in panel.inspect(token).registrations] == ["a"]
     unsized = store.new_token(None)
@@ -161,7 +161,7 @@ def test_members_pass_over_a_note(store, panel, line):
     with hand(line) as members:
         token = store.new_token(1)
         store.register(token, "0", "made by the night job")
-        ticket = Ticket(token=token, endpoints=(store.member_url,))
+        ticket = DiscoveryConfig(token=token, endpoints=(store.member_url,))
         members.start("hand1", *v3_flags(ticket, store.access, {}))
         members.await_healthy()
 
@@ -191,7 +191,7 @@ def test_real_members_are_seen_as_they_register(store, panel, line):
     with hand(line) as members:
         token = f"live-{line}"
         panel.write_size(token, 2)
-        ticket = Ticket(token=token, endpoints=(store.member_url,))
+        ticket = DiscoveryConfig(token=token, endpoints=(store.member_url,))
         for name in ("hand1", "hand2"):
             members.start(name, *v3_flags(ticket, store.access, {}))
             await_true(
@@ -217,7 +217,7 @@ def test_many_threads_use_one_store(store, panel):
         thread.start()
     for thread in threads:
         thread.join()
-    assert seen == [TokenSeen(size="3")] * 160
+    assert seen == [ObservedToken(size="3")] * 160
 
 
 def test_an_endpoint_that_is_down_is_passed_over(store):
@@ -237,7 +237,7 @@ def test_a_user_of_the_registry_may_do_everything(line):
         panel.write_size("t", 3)
         store.register("t", "1", "a=http://10.0.0.1:2380")
         panel.remove_registration("t", "1")
-        assert panel.inspect("t") == TokenSeen(size="3")
+        assert panel.inspect("t") == ObservedToken(size="3")
         panel.delete_token("t")
         # Its login is forgotten when it starts again.
         store.kill()
@@ -251,11 +251,11 @@ def test_a_store_that_tells_its_version_only_to_administrators_is_a_store(
     """As etcd 3.4.45, 3.5.28 and 3.6.11 do with a user who has all rights needed."""
 
     def refuse(panel, client):
-        raise RpcRefusal("PERMISSION_DENIED", "etcdserver: permission denied")
+        raise RpcCallError("PERMISSION_DENIED", "etcdserver: permission denied")
 
     monkeypatch.setattr(V3Store, "_get_version", refuse)
     with V3Store((locked.url,), locked.access, PATIENCE) as panel:
-        assert panel.probe() == StoreSeen()
+        assert panel.probe() == ObservedStore()
     refusal = refusal_of(locked, StoreAccess(user="poor", password="poor"))
     assert refusal.code == "store_permission"
 
@@ -306,7 +306,7 @@ def test_a_store_with_tls_is_trusted_by_its_authority(line):
         for access in (store.access, StoreAccess(skip_verify=True)):
             with V3Store((store.url,), access, PATIENCE) as panel:
                 panel.write_size("t", 3)
-                assert panel.inspect("t") == TokenSeen(size="3")
+                assert panel.inspect("t") == ObservedToken(size="3")
 
 
 def test_without_an_authority_the_machine_is_asked_whom_it_trusts(secure, monkeypatch):
@@ -340,7 +340,7 @@ def test_a_store_that_asks_who_its_clients_are(mutual):
         panel.write_size("t", 3)
     skipping = replace(mutual.access, ca="", skip_verify=True)
     with V3Store((mutual.url,), skipping, PATIENCE) as panel:
-        assert panel.inspect("t") == TokenSeen(size="3")
+        assert panel.inspect("t") == ObservedToken(size="3")
     refusal = refusal_of(mutual, replace(mutual.access, cert="", key=""))
     assert refusal.code == "store_certificate"
     assert "require a client certificate" in str(refusal)
@@ -390,7 +390,7 @@ def test_a_store_that_was_started_again_answers_at_once():
                 panel.inspect("lasting")
         assert silence.value.code == "store_unreachable"
         store.start()
-        assert panel.inspect("lasting") == TokenSeen(size="3")
+        assert panel.inspect("lasting") == ObservedToken(size="3")
 
 
 def test_a_frozen_store_is_unavailable():

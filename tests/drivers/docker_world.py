@@ -12,8 +12,8 @@ import docker
 import docker.errors
 
 from clusters.core.names import LABEL
-from clusters.core.observed import InstanceSeen, MemberReport
-from clusters.drivers.base import Launch, Service
+from clusters.core.observed import MemberReport, ObservedInstance
+from clusters.drivers.base import LaunchSpec, ServiceSpec
 from clusters.drivers.docker import DockerDriver
 from clusters.etcd.connection import EtcdConnection
 from tests.drivers.place import by_address
@@ -64,11 +64,11 @@ class TidyDriver(DockerDriver):
         self.made.add(name)
         super().create_volume(name, labels)
 
-    def create_instance(self, launch: Launch) -> None:
+    def create_instance(self, launch: LaunchSpec) -> None:
         self.made.add(launch.name)
         super().create_instance(launch)
 
-    def create_service(self, service: Service) -> None:
+    def create_service(self, service: ServiceSpec) -> None:
         self.made.add(service.name)
         super().create_service(service)
 
@@ -101,7 +101,7 @@ class DockerWorld:
     def labels(self) -> dict[str, str]:
         return {f"{LABEL}.installation": self.name, f"{LABEL}.cluster": self.name}
 
-    def launch(self, member: str = "etcd1", **changes) -> Launch:
+    def launch(self, member: str = "etcd1", **changes) -> LaunchSpec:
         """One member of a cluster of its own, unless its flags say otherwise."""
         client_port, peer_port = free_ports(2)
         fields = {
@@ -117,9 +117,9 @@ class DockerWorld:
             "network": f"{self.name}-net",
             "volume": f"{self.name}-{member}-data",
         }
-        return Launch(**{**fields, **changes})
+        return LaunchSpec(**{**fields, **changes})
 
-    def create(self, launch: Launch) -> InstanceSeen:
+    def create(self, launch: LaunchSpec) -> ObservedInstance:
         """The member's network and volume too, where they are missing."""
         if self.driver.find_network(launch.network) is None:
             self.driver.create_network(launch.network, self.labels)
@@ -127,7 +127,7 @@ class DockerWorld:
         self.driver.create_instance(launch)
         return self.driver.find_instance(launch.name)
 
-    def run(self, launch: Launch) -> InstanceSeen:
+    def run(self, launch: LaunchSpec) -> ObservedInstance:
         self.driver.start_instance(self.create(launch).id)
         return self.driver.find_instance(launch.name)
 

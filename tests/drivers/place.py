@@ -20,7 +20,7 @@ from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec, HostKind, MemberSpec
 from clusters.discovery.dns import Resolver
 from clusters.discovery.static import StaticDiscovery
-from clusters.drivers.base import Driver, Launch
+from clusters.drivers.base import Driver, LaunchSpec
 from clusters.engine.member_access import member_access
 from clusters.etcd.client import probe
 from clusters.etcd.connection import Connection, EtcdConnection
@@ -87,7 +87,7 @@ class Site:
         member = self.spec.member(name)
         return member_access(self.spec, member, self.driver, Credentials())
 
-    def launch(self, member: MemberSpec, **changes: Any) -> Launch:
+    def launch(self, member: MemberSpec, **changes: Any) -> LaunchSpec:
         volume = self.spec.volume(member)
         flags = member_flags(
             self.spec,
@@ -95,7 +95,7 @@ class Site:
             self.driver.data_dir(volume),
             StaticDiscovery().flags(self.spec, member),
         )
-        launch = Launch(
+        launch = LaunchSpec(
             name=self.spec.instance(member),
             member=member.name,
             version=self.spec.version,

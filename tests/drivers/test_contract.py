@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from clusters.core.diagnosis import explain
+from clusters.core.diagnosis import explain_log
 from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
 from clusters.core.observed import RunState
@@ -182,7 +182,7 @@ def test_an_exited_member_shows_its_exit_code_and_its_last_lines(site, member):
     seen = site.await_exit_code(member)
     assert seen.exit_code == 1
     lines = site.driver.log_tail(site.spec.instance(member), 20)
-    found = explain(lines)
+    found = explain_log(lines)
     assert found is not None, lines
     assert found.code == "name_not_in_initial_cluster"
 

@@ -6,9 +6,9 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials
-from clusters.core.login import Login
-from clusters.drivers.base import Rescuing
-from clusters.drivers.restoring import ALONE
+from clusters.core.login import EtcdLogin
+from clusters.drivers.base import OfflineSnapshotSpec
+from clusters.drivers.restoring import STANDALONE_FLAGS
 from clusters.etcd.compat import etcdrpc, open_client
 from clusters.snapshots.reading import read_contents
 from tests.drivers.conftest import PLACES
@@ -20,7 +20,7 @@ pytestmark = [
     pytest.mark.parametrize("place", PLACES[1:], indirect=True),
 ]
 # Neither a shell nor etcdctl may read more into it.
-ROOT = Login(user="root", password="a:b $c 'd'")
+ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
 WRONG = replace(ROOT, password="x")
 
 
@@ -53,7 +53,7 @@ def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tm
     with file.open("wb") as opened:
         opened.writelines(etcd.snapshots(member.name).copy(never))
     live = etcd.snapshots(member.name).hashed(locked)
-    asked = restoring(site, file, f"{site.spec.name}-trial", ALONE)
+    asked = restoring(site, file, f"{site.spec.name}-trial", STANDALONE_FLAGS)
     told = site.driver.try_snapshot(replace(asked, login=ROOT), locked, never)
     assert (told.authentication, told.keys) == (True, 1)
     assert told.hash_kv == live.hash_kv
@@ -71,7 +71,7 @@ def test_a_member_that_is_left_is_read_without_credentials(
     site, member, locked, tmp_path
 ):
     site.driver.stop_instance(site.id_of(member))
-    asked = Rescuing(
+    asked = OfflineSnapshotSpec(
         volume=site.spec.volume(member),
         labels=site.labels,
         version=site.spec.version,

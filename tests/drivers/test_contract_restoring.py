@@ -8,8 +8,8 @@ import pytest
 from clusters.core.errors import BackendError
 from clusters.core.flags import member_flags, start_flags
 from clusters.core.spec import HostKind
-from clusters.drivers.base import Rescuing, Restoring
-from clusters.drivers.restoring import ALONE
+from clusters.drivers.base import OfflineSnapshotSpec, VolumeRestoreSpec
+from clusters.drivers.restoring import STANDALONE_FLAGS
 from clusters.snapshots.reading import read_contents
 from tests.drivers.place import INSTALLATION, on_a_kind_of_host
 
@@ -38,7 +38,7 @@ def copied(site, member, tmp_path):
 
 
 def restoring(site, file, volume, flags):
-    return Restoring(
+    return VolumeRestoreSpec(
         volume=volume,
         labels=site.labels,
         snapshot=file,
@@ -104,7 +104,7 @@ def test_a_trial_tells_what_the_snapshot_holds_and_leaves_nothing(site, member, 
     live = site.etcd.snapshots(member.name)
     hashed, keys = live.hashed(revision), live.keys(revision)
     volume = f"{site.spec.name}-trial"
-    asked = restoring(site, file, volume, ALONE)
+    asked = restoring(site, file, volume, STANDALONE_FLAGS)
     told = site.driver.try_snapshot(asked, revision, never)
     assert told.revision == revision
     assert told.keys == keys
@@ -124,7 +124,7 @@ def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_p
     revision = site.place.write(site.endpoint(survivor))
     for member in spec.members:
         site.driver.remove_instance(site.id_of(member))  # kills it
-    asked = Rescuing(
+    asked = OfflineSnapshotSpec(
         volume=spec.volume(survivor),
         labels=site.labels,
         version=spec.version,
@@ -147,12 +147,14 @@ def test_a_recreated_member_removes_what_an_interrupted_copy_left(
 ):
     site.driver.remove_instance(site.id_of(member))
     spec, volume = site.spec, site.spec.volume(member)
-    asked = Rescuing(
+    asked = OfflineSnapshotSpec(
         volume=volume, labels=site.labels, version=spec.version, image=site.place.image
     )
     with monkeypatch.context() as killed:
         killed.setattr("clusters.drivers.docker.restoring._remove_all", lambda *_: None)
-        killed.setattr("clusters.drivers.process.restoring.clear", nothing)
+        killed.setattr(
+            "clusters.drivers.process.restoring.remove_temporary_member", nothing
+        )
         with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
             assert rescued.database.exists()
     bootstrap = start_flags(spec, member, formed=True)

@@ -10,7 +10,7 @@ from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_f
 from clusters.core.errors import BackendError
 from clusters.core.meeting import SrvRecord
 from clusters.core.observed import RunState
-from clusters.drivers.base import Service, services_of
+from clusters.drivers.base import ServiceSpec, services_of
 from tests import parts
 from tests.drivers.place import address_in, on_a_kind_of_host, until
 from tests.drivers.test_contract_meeting import code_of
@@ -25,7 +25,7 @@ def service(chosen, request):
         parts.coredns_image(request.node.callspec.params["place"].partition("-")[2])
     address = address_in(chosen, 2)
     zone = zone_of(chosen)
-    return Service(
+    return ServiceSpec(
         name=f"{chosen.spec.name}-dns",
         image=chosen.place.name_server,
         command=("-conf", COREFILE_PATH),

@@ -6,7 +6,7 @@ import docker.errors
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.drivers.docker.refusals import refused
+from clusters.drivers.docker.refusals import translate_api_error
 from tests.drivers.docker_world import docker_world
 
 pytestmark = pytest.mark.sampled(one_of=["world"])
@@ -29,7 +29,7 @@ def world(request):
 
 
 def error_of(words):
-    return refused(docker.errors.APIError("500", explanation=words))
+    return translate_api_error(docker.errors.APIError("500", explanation=words))
 
 
 def refusal(verb, *args):

@@ -59,7 +59,7 @@ def test_an_engine_that_takes_anothers_place_is_noticed_before_the_next_call(tmp
             assert driver.find_volume("etcdpanel-none") is None
         path.unlink()
         with front(path, engine("new")):
-            NEVER.wait(connection._VERIFY_EVERY)
+            NEVER.wait(connection._VERIFY_INTERVAL)
             for _ in range(3):
                 with pytest.raises(Unavailable) as refused:
                     driver.create_volume("etcdpanel-none", {})
@@ -79,7 +79,7 @@ def test_an_engine_that_was_upgraded_is_spoken_to_as_if_nothing_was(tmp_path):
         path.unlink()
         with front(path, engine("old")):
             driver._engine._identity = identity_of("old")
-            NEVER.wait(connection._VERIFY_EVERY)
+            NEVER.wait(connection._VERIFY_INTERVAL)
             assert driver.find_volume("etcdpanel-none") is None
             assert driver.facts().engine.endswith("API 1.41")
             driver.close()
@@ -92,7 +92,7 @@ def test_an_older_engine_in_anothers_place_is_another_engine(tmp_path):
             assert driver.find_volume("etcdpanel-none") is None
         path.unlink()
         with front(path, engine("old")):
-            NEVER.wait(connection._VERIFY_EVERY)
+            NEVER.wait(connection._VERIFY_INTERVAL)
             for _ in range(2):
                 with pytest.raises(Unavailable) as refused:
                     driver.create_volume("etcdpanel-none", {})

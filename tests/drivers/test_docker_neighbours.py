@@ -176,7 +176,7 @@ def test_a_panel_in_a_container_joins_networks_and_dials_names(world, monkeypatc
     panel = world.run(world.launch("panel"))
     network = f"{world.name}-members"
     world.driver.create_network(network, world.labels)
-    monkeypatch.setattr(inside, "own_ids", lambda: (panel.id,))
+    monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel.id,))
     with another_driver(world) as driver:
         assert driver.endpoint("demo-etcd1", "127.0.0.1:1") == "demo-etcd1:2379"
         assert driver.is_inside(network) is False
@@ -189,7 +189,9 @@ def test_a_panel_in_a_container_joins_networks_and_dials_names(world, monkeypatc
 
 
 def test_a_panel_in_a_container_of_another_engine_is_outside(world, monkeypatch):
-    monkeypatch.setattr(inside, "own_ids", lambda: ("f" * 64, "0123456789ab"))
+    monkeypatch.setattr(
+        inside, "detect_container_ids", lambda: ("f" * 64, "0123456789ab")
+    )
     with another_driver(world) as driver:
         assert driver.is_inside("bridge") is None
         assert driver.endpoint("demo-etcd1", "127.0.0.1:1") == "127.0.0.1:1"
@@ -197,7 +199,7 @@ def test_a_panel_in_a_container_of_another_engine_is_outside(world, monkeypatch)
 
 def test_a_panel_on_the_hosts_network_is_outside(world, monkeypatch):
     panel = world.stranger(NetworkMode="host")
-    monkeypatch.setattr(inside, "own_ids", lambda: (panel,))
+    monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel,))
     with another_driver(world) as driver:
         assert driver.is_inside("bridge") is None
 
@@ -216,5 +218,5 @@ def test_a_container_knows_its_id_by_what_the_engine_mounted(tmp_path, line, fou
     mounts = tmp_path / "mountinfo"
     own = "ab" * 32
     mounts.write_text(f"709 684 254:1 {line.format(id=own)},relatime - ext4\n")
-    assert (own in inside.own_ids(mounts)) is found
-    assert own not in inside.own_ids(tmp_path / "absent")
+    assert (own in inside.detect_container_ids(mounts)) is found
+    assert own not in inside.detect_container_ids(tmp_path / "absent")

@@ -8,8 +8,8 @@ import tarfile
 
 import pytest
 
-from clusters.core.diagnosis import explain
-from clusters.drivers.docker.processors import machine
+from clusters.core.diagnosis import explain_log
+from clusters.drivers.docker.processors import parse_elf_architecture
 from tests.drivers.docker_world import docker_world
 
 pytestmark = pytest.mark.sampled(one_of=["world"])
@@ -72,7 +72,7 @@ def log_of(world, image):
 @pytest.mark.parametrize("said", ["arm64", "amd64"])
 def test_both_processors_are_named_whatever_the_image_says_of_itself(world, said):
     log = log_of(world, load(world, program(ARM64), said))
-    found = explain(log)
+    found = explain_log(log)
     assert found.code == "image_for_other_processor"
     assert "for arm64, but the engine runs on amd64" in str(found.cause)
     assert str(found.advice) == "Pull or load the image for amd64."
@@ -81,12 +81,12 @@ def test_both_processors_are_named_whatever_the_image_says_of_itself(world, said
 
 def test_a_file_that_is_no_program_is_told_by_what_the_image_says(world):
     log = log_of(world, load(world, b"etcd", "arm64"))
-    assert explain(log).code == "image_for_other_processor"
+    assert explain_log(log).code == "image_for_other_processor"
 
 
 def test_a_file_that_is_no_program_at_all_is_of_no_other_processor(world):
     log = log_of(world, load(world, b"etcd", "amd64"))
-    assert explain(log).code == "program_not_for_processor"
+    assert explain_log(log).code == "program_not_for_processor"
 
 
 @pytest.mark.parametrize(
@@ -103,4 +103,4 @@ def test_a_file_that_is_no_program_at_all_is_of_no_other_processor(world):
     ],
 )
 def test_the_header_of_a_program_names_its_processor(header, name):
-    assert machine(header) == name
+    assert parse_elf_architecture(header) == name

@@ -9,7 +9,7 @@ import json
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.drivers.base import Launch
+from clusters.drivers.base import LaunchSpec
 from clusters.drivers.docker import recipe
 
 LABELS = {"io.etcdpanel.cluster": "a", "io.etcdpanel.member": "etcd1"}
@@ -30,13 +30,13 @@ def launch(**changes):
         "network": "a-net",
         "volume": "a-etcd1-data",
     }
-    return Launch(**{**fields, **changes})
+    return LaunchSpec(**{**fields, **changes})
 
 
 def test_limits_and_labels_are_there_only_if_somebody_set_them():
-    plain = recipe.container(launch())
+    plain = recipe.build_member_body(launch())
     asked = {"memory": "2g", "cpus": "0.5", "own_labels": {"team": "payments"}}
-    made = recipe.container(launch(**asked))
+    made = recipe.build_member_body(launch(**asked))
     assert made["Labels"] == {"team": "payments", **LABELS}
     limits = {"Memory": 2 * 1024**3, "NanoCpus": 500_000_000}
     assert made["HostConfig"] == plain["HostConfig"] | limits
@@ -96,11 +96,11 @@ def body(**changes):
 
 
 def test_a_member_is_sent_as_ever():
-    assert json.dumps(recipe.container(launch())) == json.dumps(body())
+    assert json.dumps(recipe.build_member_body(launch())) == json.dumps(body())
 
 
 def test_a_member_of_a_zone_has_its_long_name_its_address_and_its_name_server():
-    sent = recipe.container(
+    sent = recipe.build_member_body(
         launch(
             aliases=("etcd1", "etcd1.a.test"),
             address="10.213.7.11",
@@ -115,7 +115,7 @@ def test_a_member_of_a_zone_has_its_long_name_its_address_and_its_name_server():
 
 
 def test_a_member_may_have_a_host_name_of_its_own_and_keep_its_peer_port_inside():
-    sent = recipe.container(launch(hostname="first", publish_peer=False))
+    sent = recipe.build_member_body(launch(hostname="first", publish_peer=False))
     assert sent["Hostname"] == "first"
     assert [*sent["ExposedPorts"]] == [*sent["HostConfig"]["PortBindings"]]
     assert [*sent["ExposedPorts"]] == ["2379/tcp"]
@@ -131,5 +131,5 @@ def test_a_member_may_have_a_host_name_of_its_own_and_keep_its_peer_port_inside(
 )
 def test_nothing_of_the_host_is_asked_for(changes, code):
     with pytest.raises(BackendError) as refused:
-        recipe.container(launch(**changes))
+        recipe.build_member_body(launch(**changes))
     assert refused.value.code == code

@@ -3,14 +3,14 @@
 import pytest
 
 from clusters.drivers.docker.neighbours import published_ports
-from clusters.drivers.docker.seen import instance_listed
+from clusters.drivers.docker.seen import parse_listed_container
 
 DEAD = {"Id": "0123456789abcdef", "State": "dead", "Status": "Dead", "Labels": None}
 
 
 @pytest.mark.parametrize("names", [{"Names": []}, {"Names": None}, {}])
 def test_a_dead_container_without_a_name_goes_by_its_id(names):
-    seen = instance_listed(DEAD | names)
+    seen = parse_listed_container(DEAD | names)
     assert (seen.name, seen.state, seen.labels) == ("0123456789ab", "exited", {})
 
 

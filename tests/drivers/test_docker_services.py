@@ -12,7 +12,7 @@ from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.discovery.dns import Resolver
-from clusters.drivers.base import Service
+from clusters.drivers.base import ServiceSpec
 from clusters.drivers.docker import DockerDriver, archives, inside
 from tests import parts
 from tests.drivers.docker_fronts import front
@@ -42,7 +42,7 @@ def service(world):
     """A name server on a network of its own, not made yet."""
     network = f"{world.name}-net"
     make_network_apart(world.driver, network, world.labels)
-    return Service(
+    return ServiceSpec(
         name=f"{world.name}-dns",
         image=parts.coredns_image(world.which),
         command=("-conf", COREFILE_PATH),
@@ -157,7 +157,7 @@ def test_a_panel_in_a_container_asks_the_server_at_its_address(
     """Its own container is one of the engine here, known by its id as it would be."""
     panel = world.run(world.launch("panel", network=service.network))
     started(world, service)
-    monkeypatch.setattr(inside, "own_ids", lambda: (panel.id,))
+    monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel.id,))
     with docker_driver_of(world) as driver:
         address = driver.address_of(service.network, service.name)
         assert address
@@ -216,7 +216,7 @@ def test_the_files_of_a_member_are_for_its_own_user(world, version):
 @pytest.mark.parametrize("path", ["relative/file", "/file", "/", "/etc/../file"])
 def test_a_file_of_a_service_lies_in_a_folder_of_its_own(path):
     with pytest.raises(BackendError) as refusal:
-        archives.by_folder({path: ""})
+        archives.pack_by_folder({path: ""})
     assert refusal.value.code == "name_invalid"
 
 

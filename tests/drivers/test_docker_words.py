@@ -4,14 +4,14 @@ import docker.errors
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.drivers.docker.refusals import refused
-from clusters.drivers.docker.registry import pull_refused
+from clusters.drivers.docker.refusals import translate_api_error
+from clusters.drivers.docker.registry import translate_pull_error
 
 REFERENCE = "quay.io/coreos/etcd:v3.6.17"
 
 
 def error_of(words):
-    return refused(docker.errors.APIError("500", explanation=words))
+    return translate_api_error(docker.errors.APIError("500", explanation=words))
 
 
 NETWORKING = "driver failed programming external connectivity on endpoint demo (522): "
@@ -169,7 +169,7 @@ def test_the_words_of_an_engine_become_a_code_and_a_sentence(words, code, named)
     ],
 )
 def test_the_words_of_a_registry_become_a_code(words, code):
-    error = pull_refused(words, REFERENCE)
+    error = translate_pull_error(words, REFERENCE)
     assert error.code == code
     assert error.advice
 

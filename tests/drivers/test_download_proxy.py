@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from clusters.drivers.process import ProcessDriver
-from clusters.drivers.process.releases import Releases
+from clusters.drivers.process.releases import ReleaseCache
 from tests import parts
 from tests.drivers.mirror import Mirror, packed_etcd
 from tests.ports import free_port
@@ -52,7 +52,9 @@ def test_a_release_is_downloaded_through_a_socks_proxy(proxy, tmp_path):
     folder, port = parts.etcd_dir("3.6"), free_port()
     with Mirror(port) as mirror:
         mirror.add(folder.name, packed_etcd(folder))
-        driver = ProcessDriver(tmp_path / "host", (), Releases(tmp_path, mirror.url))
+        driver = ProcessDriver(
+            tmp_path / "host", (), ReleaseCache(tmp_path, mirror.url)
+        )
         driver.pull_image(folder.name, lambda _: None, lambda: False)
     assert (tmp_path / "releases" / folder.name / "etcd").exists()
     assert proxy.ports == {port}

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.drivers.fence import check, fenced
-from clusters.drivers.process.folders import Folders
+from clusters.drivers.process.folders import FolderStore
 
 
 class GoneError(Exception):
@@ -16,7 +16,7 @@ def gone():
 
 @pytest.fixture
 def folders(tmp_path):
-    return Folders(tmp_path / "volumes", "volume.json")
+    return FolderStore(tmp_path / "volumes", "volume.json")
 
 
 def left(folders):

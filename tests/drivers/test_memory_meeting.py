@@ -4,13 +4,13 @@ import json
 
 import pytest
 
-from clusters.core.diagnosis import explain
+from clusters.core.diagnosis import explain_log
 from clusters.core.dns import Zone, ZoneMember
 from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_file
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.identity import as_hex, member_id
 from clusters.discovery.memory import MemoryRegistry, MemoryResolver
-from clusters.drivers.base import Launch, Service
+from clusters.drivers.base import LaunchSpec, ServiceSpec
 from clusters.drivers.memory import MemoryDriver
 from clusters.etcd.fake_connection import FakeConnection
 from tests.drivers.place import by_address
@@ -45,7 +45,7 @@ def run(driver):
     def start(name, *flags, host="", **changes):
         client_port, peer_port = free_ports(2)
         peer_url = f"http://{host or name}:2380"
-        launch = Launch(
+        launch = LaunchSpec(
             **{
                 "name": f"c1-{name}",
                 "member": name,
@@ -84,7 +84,7 @@ def last(driver, name):
 
 
 def cause(driver, name):
-    found = explain(driver.log_tail(f"c1-{name}", 20))
+    found = explain_log(driver.log_tail(f"c1-{name}", 20))
     return found.code if found else None
 
 
@@ -260,7 +260,7 @@ def name_server(driver):
         COREFILE_PATH: corefile("ex.test"),
         ZONE_PATH: zone_file(zone(), 1, "10.9.0.2"),
     }
-    service = Service(
+    service = ServiceSpec(
         name="c1-dns",
         image="coredns/coredns:1.15.0",
         command=("-conf", COREFILE_PATH),

@@ -157,10 +157,10 @@ def test_a_full_disk_is_told_as_such(tmp_path):
         pytest.fail("/dev/full is not here")
     driver = ProcessDriver(tmp_path / "host")
     driver.create_volume("c1-etcd1-data", LABELS)
-    from clusters.disk import refusals_told
+    from clusters.disk import translate_os_errors
 
     def fill():
-        with refusals_told(tmp_path), Path("/dev/full").open("w") as file:
+        with translate_os_errors(tmp_path), Path("/dev/full").open("w") as file:
             file.write("x" * 100_000)
 
     assert code_of(fill) == "disk_full"

@@ -2,8 +2,8 @@
 
 import pytest
 
-from clusters.core.diagnosis import explain
-from clusters.drivers.process.logs import ETCD_LOG, OUTPUT, last_lines
+from clusters.core.diagnosis import explain_log
+from clusters.drivers.process.logs import ETCD_LOG, OUTPUT_LOG, last_lines
 from tests.drivers.conftest import of_processes
 from tests.drivers.place import Site, cluster_of
 
@@ -37,7 +37,7 @@ def test_what_comes_before_the_logger_is_kept_and_explained(site_with, line):
     site.start(member)
     assert site.await_exit_code(member).exit_code == 2
     lines = site.driver.log_tail(site.spec.instance(member), 40)
-    found = explain(lines)
+    found = explain_log(lines)
     assert found is not None, lines
     assert found.code == "flag_unknown"
     assert "--no-such-option" in str(found.cause)
@@ -61,18 +61,18 @@ def test_the_output_of_3_4_is_put_aside_at_a_start_when_it_has_grown(site_with):
     site = site_with("3.4")
     member = site.spec.members[0]
     site.make(member)
-    output = folder_of(site) / OUTPUT
+    output = folder_of(site) / OUTPUT_LOG
     output.write_bytes(b"x" * (10 * MIB + 1))
     site.start(member)
     site.await_service(member)
     assert output.stat().st_size < MIB
-    assert (folder_of(site) / f"{OUTPUT}.1").stat().st_size > 10 * MIB
+    assert (folder_of(site) / f"{OUTPUT_LOG}.1").stat().st_size > 10 * MIB
     assert not (folder_of(site) / ETCD_LOG).exists()
 
 
 def test_the_tail_ends_with_what_was_written_last(tmp_path):
     (tmp_path / ETCD_LOG).write_text("one\ntwo\n")
-    (tmp_path / OUTPUT).write_text("panic: three\n")
+    (tmp_path / OUTPUT_LOG).write_text("panic: three\n")
     assert last_lines(tmp_path, 2) == ("two", "panic: three")
     assert last_lines(tmp_path, 0) == ()
 

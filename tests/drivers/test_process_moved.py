@@ -14,11 +14,11 @@ import pytest
 from clusters.core.errors import BackendError
 from clusters.core.observed import RunState
 from clusters.core.outcome import Done
-from clusters.core.plan import StepKind, on
+from clusters.core.plan import StepKind, member_step
 from clusters.core.text import NOTHING
 from clusters.discovery.static import StaticDiscovery
 from clusters.drivers.process import ProcessDriver
-from clusters.engine.job import Job, Tools
+from clusters.engine.job import Backends, Job
 from clusters.engine.steps.members import CreateMember
 from tests.drivers.conftest import NEWEST, of_processes
 from tests.drivers.place import Site, cluster_of, put
@@ -188,8 +188,8 @@ def creating(site, member, **changes):
     """The step that makes a member, as a worker gets it."""
     return Job(
         spec=replace(site.spec, **changes),
-        step=on(member, StepKind.CREATE_MEMBER, NOTHING),
-        backends=Tools(
+        step=member_step(member, StepKind.CREATE_MEMBER, NOTHING),
+        backends=Backends(
             drivers={member.host: site.driver},
             etcd=lambda _: site.etcd,
             discovery=StaticDiscovery(),

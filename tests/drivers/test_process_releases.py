@@ -13,10 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.core.releases import LINES, Version
+from clusters.core.releases import MINOR_RELEASES, Version
 from clusters.drivers.process import ProcessDriver, download, unpacking
 from clusters.drivers.process import releases as module
-from clusters.drivers.process.releases import UNUSED_SECONDS, Releases
+from clusters.drivers.process.releases import UNUSED_SECONDS, ReleaseCache
 from clusters.drivers.process.unpacking import ArchiveError, unpack
 from etcdpanel.home import ROOT
 from tests import parts
@@ -52,7 +52,7 @@ def bare(monkeypatch, tmp_path):
 
 
 def host(home, url, **given):
-    return ProcessDriver(home / "hosts/local", (), Releases(home, url, **given))
+    return ProcessDriver(home / "hosts/local", (), ReleaseCache(home, url, **given))
 
 
 def refused(driver, version="3.6.99"):
@@ -103,10 +103,10 @@ FETCH = """
 import sys
 from pathlib import Path
 from clusters.core.releases import Version
-from clusters.drivers.process.releases import Releases
+from clusters.drivers.process.releases import ReleaseCache
 home, url, version = sys.argv[1:]
 told = lambda numbers: print(numbers, flush=True)
-Releases(Path(home), url).fetch(Version.parse(version), told, lambda: False)
+ReleaseCache(Path(home), url).fetch(Version.parse(version), told, lambda: False)
 """
 
 
@@ -153,7 +153,10 @@ def test_a_damaged_release_is_replaced(bare, mirror, real):
 
 
 def test_a_host_without_etcd_is_usable_when_it_can_fetch_one(bare):
-    newest = tuple(str(LINES[line].newest) for line in sorted(LINES, reverse=True))
+    newest = tuple(
+        str(MINOR_RELEASES[line].newest)
+        for line in sorted(MINOR_RELEASES, reverse=True)
+    )
     facts = host(bare, "http://127.0.0.1:1").facts()
     assert (facts.usable, facts.versions, facts.pullable) == (True, (), newest)
     facts = host(bare, "").facts()
@@ -320,7 +323,7 @@ def test_what_is_no_release_is_refused(tmp_path, content, name):
 
 
 def test_what_unpacks_to_too_much_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr(unpacking, "MOST_UNPACKED", 100_000)
+    monkeypatch.setattr(unpacking, "MAX_UNPACKED_BYTES", 100_000)
     big = tarfile.TarInfo("it/other"), b"0" * 200_000
     with pytest.raises(ArchiveError, match="too much"):
         opened(tmp_path, tar_of(big, (tarfile.TarInfo("it/etcd"), b"etcd")))
@@ -342,13 +345,13 @@ def old(bare):
 
 
 def test_what_nobody_used_for_a_day_is_removed(old):
-    Releases(old, "").remove_unused()
+    ReleaseCache(old, "").remove_unused()
     assert kept(old) == []
 
 
 def test_what_was_looked_for_lately_stays(old):
     host(old, "").find_image("3.6.17")
-    Releases(old, "").remove_unused()
+    ReleaseCache(old, "").remove_unused()
     assert kept(old) == ["3.6.17"]
 
 
@@ -357,12 +360,12 @@ def test_what_a_member_of_any_host_has_stays(old, card):
     member = old / "hosts/other/instances/a-etcd1"
     member.mkdir(parents=True)
     (member / "launch.json").write_text(card)
-    Releases(old, "").remove_unused()
+    ReleaseCache(old, "").remove_unused()
     assert "3.6.17" in kept(old)
 
 
 def test_what_is_wanted_while_it_is_removed_stays(old, monkeypatch):
-    releases = Releases(old, "")
+    releases = ReleaseCache(old, "")
     is_in_use = releases._is_in_use
 
     def wanted_just_now(name):

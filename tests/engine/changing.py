@@ -5,14 +5,14 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.models import Member, Operation
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.conftest import ASKER
 
 
 def refused(kind, member="", *, accept=(), confirm="", **wish):
     """The codes by which the door says no, with nothing written."""
     rows = Operation.objects.count(), Member.objects.count()
-    wanted = Wish(kind=kind, member=member, **wish)
+    wanted = ChangeRequest(kind=kind, member=member, **wish)
     with pytest.raises(SpecError) as no:
         actions.change_members(ASKER, "a", wanted, accept=accept, confirm=confirm)
     assert (Operation.objects.count(), Member.objects.count()) == rows

@@ -8,16 +8,16 @@ from pathlib import Path
 import pytest
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.request import ClusterRequest, StoreRequest
 from clusters.engine import run, sweep, watch, watch_stores, wiring
 from clusters.models import Cluster, Host, Operation, Store
 from clusters.models.operation import Via
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.drivers.world import World
 from tests.engine.arranged import Arranged
 
-ASKER = Asker(user=None, via=Via.COMMAND)
+ASKER = Actor(user=None, via=Via.COMMAND)
 
 
 @pytest.fixture(scope="session")
@@ -40,7 +40,7 @@ def world(one_world, settings, monkeypatch):
     one_world.begin_anew()
     settings.PANEL_MEMORY_SOCKET = one_world.socket
     settings.PANEL_BOOTSTRAP_SECONDS = 120  # who waits for a deadline sets another
-    monkeypatch.setattr(sweep, "ENGINE_PATIENCE", timedelta(0))
+    monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
     wiring._driver.cache_clear()
     yield one_world
     wiring._driver.cache_clear()
@@ -84,7 +84,7 @@ def create_store(host, finish):
 def store(arrange, create_store):
     """The store `meet` for v2 discovery."""
     arrange("store", create_store)
-    watch_stores.look_at_all()
+    watch_stores.observe_stores()
     return Store.objects.get()
 
 
@@ -94,7 +94,7 @@ def finish():
 
     def go_on(operation):
         for _ in range(200):
-            if not run.advance(operation.pk):
+            if not run.advance_operation(operation.pk):
                 Operation.objects.filter(pk=operation.pk).update(
                     next_run_at=operation.created_at
                 )
@@ -163,7 +163,7 @@ def change(finish):
         operation = actions.change_members(
             ASKER,
             "a",
-            Wish(kind=kind, member=member, **wish),
+            ChangeRequest(kind=kind, member=member, **wish),
             accept=accept,
             confirm=confirm or member,
         )

@@ -32,7 +32,7 @@ from clusters.models import (
     Snapshot,
     StepRecord,
 )
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.conftest import ASKER
 
 BY_REGISTRY = {
@@ -220,7 +220,7 @@ class Runs:
     @contextmanager
     def _record_step_calls(self):
         """One call after another, so that the log tells which step made it."""
-        one_by_one, original = threading.Lock(), execute._act
+        one_by_one, original = threading.Lock(), execute._apply
         steps = defaultdict(list)
 
         def act(handler, job, seen):
@@ -232,11 +232,11 @@ class Runs:
                     made = self.world.calls()[before:]
                     steps[job.step.kind] += [(c["verb"], c["target"]) for c in made]
 
-        execute._act = act
+        execute._apply = act
         try:
             yield steps
         finally:
-            execute._act = original
+            execute._apply = original
 
     # Arrange
 
@@ -279,7 +279,7 @@ class Runs:
             assert self.finish(operation).state == "succeeded"
             for thing in (f"{name}-etcd2", f"{name}-etcd2-data"):
                 self.world.remove(thing)
-            sweep.look_at_clusters()
+            sweep.check_clusters()
             return actions.replace_member(ASKER, name, "etcd2")
         if self.kind in BY_CHANGE:
             assert self.finish(operation).state == "succeeded"
@@ -287,16 +287,18 @@ class Runs:
         if self.kind == StepKind.AWAIT_MEMBER:
             assert self.finish(operation).state == "succeeded"
             self.world.remove(f"{name}-etcd2")
-            sweep.look_at_clusters()
+            sweep.check_clusters()
             return Operation.objects.get(kind="repair", cluster_name=name)
         return operation
 
     def _change(self, name):
         """The last member leads first, so that the same is done in each run."""
-        sweep.look_at_clusters()
+        sweep.check_clusters()
         wanted = BY_CHANGE[self.kind]
         first = "etcd1" if wanted == "lead" else "etcd3"
-        led = actions.change_members(ASKER, name, Wish(kind="lead", member=first))
+        led = actions.change_members(
+            ASKER, name, ChangeRequest(kind="lead", member=first)
+        )
         assert self.finish(led).state == "succeeded"
         if wanted == "snapshot":
             return actions.take_snapshot(ASKER, name)
@@ -304,7 +306,7 @@ class Runs:
             for member in ("etcd1", "etcd2"):
                 self.world.remove(f"{name}-{member}")
                 self.world.remove(f"{name}-{member}-data")
-            sweep.look_at_clusters()
+            sweep.check_clusters()
             return actions.recover_cluster(ASKER, name, confirm=name)
         if wanted in {"prove", "restore", "undo"}:
             return self._use_snapshot(name, wanted)
@@ -315,7 +317,7 @@ class Runs:
         cluster = Cluster.objects.get(name=name)
         taken = Snapshot.objects.get(cluster_uuid=str(cluster.pk))
         if wanted == "prove":
-            return actions.prove_snapshot(ASKER, taken.pk)
+            return actions.verify_snapshot(ASKER, taken.pk)
         restore = actions.restore_in_place(ASKER, taken.pk, confirm=name)
         if wanted == "restore":
             return restore
@@ -330,19 +332,19 @@ class Runs:
             endpoint = queries.cluster_page(name).endpoints[0]
             by_hand = PretendedMembership(self.world.socket, endpoint)
             by_hand.add_learner("http://somebody:2380")
-            sweep.look_at_clusters()
-            return actions.change_members(ASKER, name, Wish(kind=wanted))
+            sweep.check_clusters()
+            return actions.change_members(ASKER, name, ChangeRequest(kind=wanted))
         if wanted == "free_space":
             self.world.fill(f"{name}-etcd2", 10_000_000)
             third = int(queries.cluster_page(name).members[2].id, 16)
             self.world.raise_alarm(f"{name}-etcd1", third)
-            return actions.change_members(ASKER, name, Wish(kind=wanted))
+            return actions.change_members(ASKER, name, ChangeRequest(kind=wanted))
         if wanted == "configure":
-            wish = Wish(kind=wanted, options={"snapshot_count": 5000})
+            wish = ChangeRequest(kind=wanted, options={"snapshot_count": 5000})
             return actions.change_members(ASKER, name, wish)
         if wanted in {"upgrade", "downgrade"}:
-            return actions.change_members(ASKER, name, Wish(kind=wanted))
-        wish, accept = Wish(kind=wanted, member="etcd3"), ["size_even"]
+            return actions.change_members(ASKER, name, ChangeRequest(kind=wanted))
+        wish, accept = ChangeRequest(kind=wanted, member="etcd3"), ["size_even"]
         return actions.change_members(ASKER, name, wish, accept=accept, confirm="etcd3")
 
     def _how(self, name):
@@ -374,18 +376,18 @@ class Runs:
     def _kill(self, operation, border):
         def work():
             self._arm(border, "kill")
-            run.advance(operation.pk)
+            run.advance_operation(operation.pk)
 
         status = status_of(in_a_child(work))
         assert os.WIFSIGNALED(status), "the border was not passed"
         assert os.WTERMSIG(status) == signal.SIGKILL
-        assert sweep.take_over(run.advance) == 1
+        assert sweep.enqueue_due_operations(run.advance_operation) == 1
         self._finish(operation)
 
     def _raise(self, operation, border):
         self._arm(border, "raise")
         try:
-            run.advance(operation.pk)
+            run.advance_operation(operation.pk)
         except failpoints.InjectedError:
             pass
         else:
@@ -414,7 +416,7 @@ class Runs:
         if connection.vendor == "sqlite":
             with connection.cursor() as cursor:
                 cursor.execute("PRAGMA busy_timeout=20")
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
         self._check_passed()
         connection.close()
         self._finish(operation)
@@ -430,7 +432,7 @@ class Runs:
             # So much time has passed; it may not be told by this machine's clock.
             expired = Operation.objects.filter(pk=operation.pk)
             assert expired.update(lease_until=Now() - timedelta(seconds=1))
-            assert run.advance(operation.pk)
+            assert run.advance_operation(operation.pk)
             self._finish(operation)
             before = self.world.calls(), self._rows(operation)
         finally:
@@ -445,7 +447,7 @@ class Runs:
     def _sleep(self, operation, border, fifo):
         """In the child: nobody is between the fence and its call when it freezes."""
         still = threading.RLock()
-        hang, attempt = failpoints.MODES["hang"], a_slice.execute
+        hang, attempt = failpoints.MODES["hang"], a_slice.execute_step
 
         def hang_when_still(until):
             with still:
@@ -455,9 +457,9 @@ class Runs:
             with still:
                 return attempt(job)
 
-        failpoints.MODES["hang"], a_slice.execute = hang_when_still, one_by_one
+        failpoints.MODES["hang"], a_slice.execute_step = hang_when_still, one_by_one
         self._arm(border, f"hang:{fifo}")
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
 
     def _arm(self, border, mode):
         failpoints._ARMED[f"{self.kind}.{border}"] = mode

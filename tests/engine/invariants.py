@@ -10,7 +10,7 @@ from clusters.core.names import LABEL
 from clusters.engine import wiring
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Event, Member, Operation, PortLease, StepRecord
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 TERMINAL = "operation_"
 
@@ -46,7 +46,7 @@ def everything_labelled_is_known(world):
     """It belongs to a definition, or to an operation that has not ended."""
     known = {
         *Cluster.objects.values_list("name", flat=True),
-        *Operation.objects.filter(state__in=ACTIVE).values_list(
+        *Operation.objects.filter(state__in=ACTIVE_STATES).values_list(
             "cluster_name", flat=True
         ),
     }
@@ -137,7 +137,7 @@ def what_is_called_healthy_serves():
     """After a look: each member, asked once more, answers a linearizable read."""
     for cluster in Cluster.objects.filter(observation__status="healthy"):
         spec = cluster.to_spec()
-        reports = probe_members(spec, wiring.tools_for(spec))
+        reports = probe_members(spec, wiring.build_backends(spec))
         assert all(report.serves for report in reports.values()), cluster
         assert cluster.observation.facts["serving"] == spec.size
 

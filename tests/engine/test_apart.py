@@ -33,7 +33,7 @@ def test_one_host_that_can_not_be_understood_stops_no_look_at_others(
     host, other, monkeypatch, caplog, error
 ):
     seen = broken(monkeypatch, "observe_host", host.name, error)
-    sweep.look_at_hosts()
+    sweep.check_hosts()
     assert seen == [other.name]
     assert f"Observing {host.name} failed" in caplog.text
 
@@ -43,12 +43,12 @@ def test_one_cluster_neither(create, finish, monkeypatch):
         finish(create(name, size=1))
     Cluster.objects.update(hands_off=True)
     seen = broken(monkeypatch, "observe_cluster", "a", KeyError("Id"))
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert seen == ["b"]
 
 
 def test_a_database_that_is_away_is_not_asked_again_for_each(host, other, monkeypatch):
     seen = broken(monkeypatch, "observe_host", host.name, OperationalError())
     with pytest.raises(OperationalError):
-        sweep.look_at_hosts()
+        sweep.check_hosts()
     assert seen == []

@@ -24,27 +24,27 @@ def an_hour_later():
 def test_a_member_that_was_lost_for_long_is_replaced(cluster, world, finish):
     actions.change_cluster(ASKER, "a", {"replace_after": 15})
     lose(world)
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     an_hour_later()
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     operation = Operation.objects.get(kind="replace")
     assert (operation.actor_name, operation.via) == ("etcdpanel", "panel")
     assert operation.events.first().code == "replacement_needed"
     assert finish(operation).state == "succeeded"
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 def test_nobody_is_replaced_unless_the_cluster_says_so(cluster, world):
     lose(world)
     an_hour_later()
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 def test_one_that_is_only_silent_is_never_replaced(cluster, world):
     actions.change_cluster(ASKER, "a", {"replace_after": 1})
     Observation.objects.filter(member__name="etcd2").update(status="unreachable")
     an_hour_later()
-    assert not automation.replace_lost(cluster, cluster.to_spec())
+    assert not automation.replace_lost_member(cluster, cluster.to_spec())
 
 
 def test_without_a_quorum_of_the_others_nobody_is_replaced(cluster, world):
@@ -53,43 +53,43 @@ def test_without_a_quorum_of_the_others_nobody_is_replaced(cluster, world):
     world.remove("a-etcd3-data")
     lose(world)
     an_hour_later()
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 def test_at_most_one_an_hour_is_replaced(cluster, world, finish):
     actions.change_cluster(ASKER, "a", {"replace_after": 1})
     lose(world)
     an_hour_later()
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     finish(Operation.objects.get(kind="replace"))
     lose(world, "a-etcd3")
     an_hour_later()
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     Operation.objects.update(created_at=Now() - timedelta(hours=2))
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
 
 
 def test_space_is_freed_every_so_many_days(cluster, world, finish):
     watch.observe_cluster(cluster)
     actions.change_cluster(ASKER, "a", {"free_space_days": 7})
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     Cluster.objects.update(created_at=Now() - timedelta(days=8))
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     operation = Operation.objects.get(kind="free_space")
     assert operation.events.first().code == "free_space_due"
     assert finish(operation).state == "succeeded"
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     Operation.objects.update(created_at=Now() - timedelta(days=8))
     world.remove("a-etcd2")
     watch.observe_cluster(Cluster.objects.get())
-    assert not automation.free_space(Cluster.objects.get(), cluster.to_spec())
+    assert not automation.free_space_if_due(Cluster.objects.get(), cluster.to_spec())
 
 
 def test_while_repair_is_paused_nothing_is_done(cluster, world):
     actions.change_cluster(ASKER, "a", {"replace_after": 1, "hands_off": True})
     lose(world)
     an_hour_later()
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 def a_day_later():
@@ -104,12 +104,12 @@ def a_day_later():
 def test_old_data_goes_after_a_day(cluster, world, finish):
     accept = ["member_not_lost"]
     finish(actions.replace_member(ASKER, "a", "etcd2", accept=accept))
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     assert "a-etcd2-data" in world.things()["volumes"]
     a_day_later()
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     assert finish(Operation.objects.get(kind="clean_up")).state == "succeeded"
     assert "a-etcd2-data" not in world.things()["volumes"]
     assert "a-etcd2-data-2" in world.things()["volumes"]
     assert Cluster.objects.get().old_data == []
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0

@@ -152,7 +152,7 @@ def test_a_repair_does_not_take_a_stranger_for_its_member(
             else said
         )
     )
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     progress = finish(Operation.objects.get(kind="repair"))
     assert progress.state == "failed", progress
     assert queries.cluster_page("a").verdict.code == "stranger"

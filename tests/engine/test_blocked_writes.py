@@ -43,7 +43,7 @@ def test_other_options_can_change_while_writes_are_blocked(cluster, change, worl
 
 
 def test_a_write_that_times_out_counts_as_blocked(cluster, change, world, monkeypatch):
-    monkeypatch.setitem(limits.STEP_LIMITS, StepKind.VERIFY_WRITES, timedelta(0))
+    monkeypatch.setitem(limits.STEP_TIMEOUTS, StepKind.VERIFY_WRITES, timedelta(0))
     world.refuse("member_test_write", code="members_unavailable")
     assert change("clear_alarms").code == "writes_blocked"
 

@@ -16,7 +16,7 @@ NOTHING = {"instances": [], "volumes": [], "networks": []}
 def start_in_a_thread(operation):
     def work():
         try:
-            run.advance(operation.pk)
+            run.advance_operation(operation.pk)
         finally:
             connection.close()
 
@@ -74,14 +74,14 @@ def test_a_delete_of_a_create_that_fails_and_was_to_be_kept_leaves_nothing(
     """The member fails, and before that is the end somebody asks for the end of all."""
     world.die_on_start("a-etcd2", ["panic: out of range"], times=99)
     operation = create(keep_on_failure=True)
-    settle = endings.settle
+    settle = endings.apply_next_move
 
     def settle_late(*args, **how):
         if not Operation.objects.get(pk=operation.pk).cancel_requested_at:
             actions.delete_cluster(ASKER, "a", confirm="a")
         return settle(*args, **how)
 
-    monkeypatch.setattr(endings, "settle", settle_late)
+    monkeypatch.setattr(endings, "apply_next_move", settle_late)
     assert finish(operation).state == "cancelled"
     assert world.things() == NOTHING
     assert not Cluster.objects.exists()

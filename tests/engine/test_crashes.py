@@ -20,7 +20,7 @@ from tests.engine.failpoint_runs import DNS_IMAGE, IMAGES, in_a_child, status_of
 def advance_and_break(operation, place, mode):
     def work():
         failpoints._ARMED[place] = mode
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
 
     return status_of(in_a_child(work))
 
@@ -29,9 +29,9 @@ def test_a_worker_that_dies_again_and_again_is_not_fed_for_ever(create, world):
     operation = create()
     # Steps beside it may get done meanwhile, and each of them starts the count anew:
     # there are not more of them than the plan has.
-    for _ in range(run.MOST_CRASHES * 20):
+    for _ in range(run.MAX_CRASHES * 20):
         status = advance_and_break(operation, "create_network.before_call", "kill")
-        takeover.free_all_left()
+        takeover.release_abandoned_operations()
         if not os.WIFSIGNALED(status):
             break
     operation.refresh_from_db()
@@ -43,7 +43,7 @@ def test_a_message_that_comes_again_need_not_wait_for_the_sweep(create, finish, 
     advance_and_break(operation, "create_network.before_call", "kill")
     held = Operation.objects.get(pk=operation.pk)
     assert held.owner
-    assert run.advance(operation.pk)
+    assert run.advance_operation(operation.pk)
     assert Operation.objects.get(pk=operation.pk).fence == held.fence + 1
     assert finish(operation).state == "succeeded"
     assert max(world.counts().values()) == 1
@@ -53,7 +53,7 @@ def test_a_bug_is_an_error_of_the_panel_and_not_of_the_user(create, monkeypatch)
     operation = create()
     monkeypatch.setitem(failpoints._ARMED, "create_network.before_call", "raise")
     with pytest.raises(failpoints.InjectedError):
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
     operation.refresh_from_db()
     assert (operation.state, operation.code) == ("errored", "internal_error")
 
@@ -131,6 +131,6 @@ def test_a_retry_keeps_the_addresses_of_the_network_that_is_there(
     operation = create(version="3.5.36", bootstrap="dns_srv", discovery=zone)
     monkeypatch.setitem(failpoints._ARMED, "create_dns.before_intent", "raise")
     with pytest.raises(failpoints.InjectedError):
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
     progress = finish(actions.retry_operation(ASKER, operation.pk))
     assert progress.state == "succeeded", progress

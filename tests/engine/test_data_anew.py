@@ -48,7 +48,7 @@ def test_data_that_were_emptied_are_told_until_a_person_accepts_them(written, wo
     for _ in range(9):  # soon it is beyond what was lost
         world.write(endpoint(written))
     assert verdict_of(written).code == "data_anew"
-    assert sweep.look_at_clusters() == 0, "there is nothing to repair"
+    assert sweep.check_clusters() == 0, "there is nothing to repair"
     assert not Operation.objects.filter(kind="repair").exists()
     with pytest.raises(ConflictError):
         actions.accept_cluster_id(ASKER, "a", cluster_id="def")

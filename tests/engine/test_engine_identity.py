@@ -27,7 +27,7 @@ def at(tmp_path, transactional_db):
 def looked_at():
     watch.observe_host(Host.objects.get())
     (view,) = queries.host_list()
-    NEVER.wait(connection._VERIFY_EVERY)  # so that the next look is a new one
+    NEVER.wait(connection._VERIFY_INTERVAL)  # so that the next look is a new one
     return view
 
 

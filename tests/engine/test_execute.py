@@ -7,10 +7,10 @@ from clusters.core.plan import Step, StepKind
 from clusters.core.text import say
 from clusters.engine import execute
 from clusters.engine.job import Job
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 
 
-class Silent(Handler):
+class Silent(StepHandler):
     def observe(self, job):
         raise Unavailable(say("nobody answers"), code="away")
 
@@ -25,4 +25,4 @@ def test_who_does_not_answer_is_asked_again_soon_and_then_less_often(
     step = Step(kind=StepKind.COMPACT, target="a", cause=say("a test"))
     calls = dict.fromkeys(("spec", "backends", "guard", "stop", "progress"))
     job = Job(step=step, operation="", fence=1, waited=waited, **calls)
-    assert execute.execute(job).retry_in == retry_in
+    assert execute.execute_step(job).retry_in == retry_in

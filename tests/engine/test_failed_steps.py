@@ -57,7 +57,7 @@ def left(create, monkeypatch, world):
     operation = create()
     monkeypatch.setitem(failpoints._ARMED, "start_member.before_call", "raise")
     with pytest.raises(failpoints.InjectedError):
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
     return operation, world.things()
 
 

@@ -23,7 +23,7 @@ passed: Counter[tuple[str, str]] = Counter()
 
 def borders(kind, mode):
     """Where a mode can strike a step of a kind."""
-    return [b for b in failpoints.BORDERS if not reason_against(kind, b, mode)]
+    return [b for b in failpoints.BOUNDARIES if not reason_against(kind, b, mode)]
 
 
 def combinations():

@@ -21,7 +21,7 @@ def file(tmp_path, monkeypatch):
 
 def passes():
     try:
-        failpoints.reach("create_volume", "before_call")
+        failpoints.trigger_failpoint("create_volume", "before_call")
     except failpoints.InjectedError:
         return False
     return True

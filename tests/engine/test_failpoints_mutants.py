@@ -9,7 +9,7 @@ from clusters.core.plan import StepKind
 from clusters.engine import execute
 from clusters.engine.journal import Journal
 from clusters.engine.lease import Lease
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 from clusters.models import StepRecord
 from clusters.models.step import StepState
 from tests.engine.test_failpoints import asking, runs_of
@@ -52,7 +52,7 @@ def test_without_a_look_on_resume_it_is_done_twice(kind, runs_of, monkeypatch):
     runs.go("after_call", "kill")
     attempt = execute._attempt
 
-    class Blind(Handler):
+    class Blind(StepHandler):
         """Sees nothing of what an attempt before did."""
 
         def __init__(self, handler):

@@ -18,7 +18,7 @@ def worker(monkeypatch):
         return True
 
     monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
-    monkeypatch.setattr(fresh_check, "ring_cluster", ring)
+    monkeypatch.setattr(fresh_check, "enqueue_cluster_check", ring)
 
 
 @pytest.mark.parametrize(
@@ -45,7 +45,7 @@ def test_a_member_that_was_just_lost_can_be_replaced(cluster, world, worker):
 
 def test_the_wait_for_a_silent_worker_ends(cluster, worker, monkeypatch):
     assert fresh_check.refresh_observation("a")
-    monkeypatch.setattr(fresh_check, "ring_cluster", lambda _cluster_id: True)
+    monkeypatch.setattr(fresh_check, "enqueue_cluster_check", lambda _cluster_id: True)
     monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", 0)
     assert not fresh_check.refresh_observation("a")
 

@@ -59,7 +59,7 @@ def planned(create, create_store, world, monkeypatch, mode):
         operation = create(bootstrap=mode, **ASKED[mode])
         with monkeypatch.context() as patch:
             patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
-            run.advance(operation.pk)
+            run.advance_operation(operation.pk)
         return operation
 
     return plan

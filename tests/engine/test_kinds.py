@@ -5,25 +5,27 @@ from dataclasses import replace
 import pytest
 
 from clusters import actions, queries
-from clusters.core.operations import OPERATIONS, OperationRules, Right
+from clusters.core.operations import OPERATIONS, ClusterPermission, OperationRules
 from clusters.core.outcome import Done
-from clusters.core.plan import StepKind, on
-from clusters.core.plan.order import in_turn, linked
+from clusters.core.plan import StepKind, member_step
+from clusters.core.plan.order import in_sequence, with_dependencies
 from clusters.core.text import say
 from clusters.engine.execute import HANDLERS
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 from clusters.models import Operation
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from tests.engine.conftest import ASKER
 
 
 def plan_greeting(spec, observed):
     assert observed.hosts
     cause = say("it is polite")
-    return linked(on(member, StepKind.AWAIT_MEMBER, cause) for member in spec.members)
+    return with_dependencies(
+        member_step(member, StepKind.AWAIT_MEMBER, cause) for member in spec.members
+    )
 
 
-class Greet(Handler):
+class Greet(StepHandler):
     """A pretended step that notes whom it greeted."""
 
     def __init__(self):
@@ -39,7 +41,7 @@ def greet(monkeypatch):
     rules = OperationRules(
         planner=plan_greeting,
         deadline_minutes=1,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Greet {name}", name=name),
         watch_label=say("Watch the greeting"),
         success=say("All members were greeted."),
@@ -51,7 +53,7 @@ def greet(monkeypatch):
 
 
 def test_every_kind_has_its_row():
-    assert set(OPERATIONS) == set(Kind)
+    assert set(OPERATIONS) == set(OperationKind)
 
 
 def test_a_new_kind_needs_a_row_a_planner_and_a_handler(cluster, finish, greet):
@@ -74,7 +76,7 @@ def test_steps_go_in_the_order_that_their_plan_gives_them(
     cluster, finish, greet, monkeypatch
 ):
     def plan_round(spec, observed):
-        return in_turn([*plan_greeting(spec, observed)] * 2)
+        return in_sequence([*plan_greeting(spec, observed)] * 2)
 
     rules = replace(OPERATIONS["greet"], planner=plan_round)
     monkeypatch.setitem(OPERATIONS, "greet", rules)

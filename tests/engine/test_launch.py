@@ -4,10 +4,10 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from clusters.core.leaving import static_bootstrap
-from clusters.core.meeting import Ticket
+from clusters.core.meeting import DiscoveryConfig
 from clusters.core.names import LABEL
 from clusters.core.spec import BootstrapMode
-from clusters.engine.steps.members import launch
+from clusters.engine.steps.members import build_launch
 from tests.builders import processes, spec
 
 
@@ -24,7 +24,7 @@ def hash_of(definition):
         driver=SimpleNamespace(data_dir=lambda volume: f"/data/{volume}"),
         backends=SimpleNamespace(discovery=SimpleNamespace(flags=static_bootstrap)),
     )
-    return launch(job).labels[f"{LABEL}.spec"]
+    return build_launch(job).labels[f"{LABEL}.spec"]
 
 
 def by_records():
@@ -33,7 +33,7 @@ def by_records():
         replace(member, address=f"10.213.0.{number}")
         for number, member in enumerate(definition.members, start=11)
     )
-    ticket = Ticket(domain="a.test", name_servers=("10.213.0.2",))
+    ticket = DiscoveryConfig(domain="a.test", name_servers=("10.213.0.2",))
     mode = BootstrapMode.DNS_SRV
     return replace(definition, members=members, bootstrap=mode, ticket=ticket)
 

@@ -19,21 +19,21 @@ from clusters.engine.journal import Journal
 from clusters.engine.lease import Lease, LeaseLostError
 from clusters.engine.lease import presence as presences
 from clusters.engine.lease.owner import current_owner, is_dead
-from clusters.engine.lease.presence import Presence, has_left
+from clusters.engine.lease.presence import LivenessLock, is_lock_released
 from clusters.models import Cluster, DiscoveryToken, Host, Observation, Operation
-from clusters.models.event import Line
+from clusters.models.event import LogLine
 from tests.up.panels import until
 
 LEASE = timedelta(seconds=30)
-LINE = Line(code="x", text=say("x"))
+LINE = LogLine(code="x", text=say("x"))
 STORE = DiscoveryRequest(store="meet")
 
 
 def test_a_held_operation_is_left_alone(create, world):
     operation = create()
-    with Presence() as presence:
+    with LivenessLock() as presence:
         assert operation.claim(current_owner(), LEASE, presence.acquire)
-        assert run.advance(operation.pk) is False
+        assert run.advance_operation(operation.pk) is False
     assert world.counts() == {}
 
 
@@ -113,11 +113,11 @@ def test_a_pid_that_was_used_again_is_not_the_owner():
 
 
 def test_the_sweep_rings_what_waits_and_not_again_at_once(create, monkeypatch):
-    monkeypatch.setattr(sweep, "RING_AGAIN", timedelta(minutes=5))
+    monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(minutes=5))
     operation = create()
     rung = []
-    assert sweep.take_over(rung.append) == 1
-    assert sweep.take_over(rung.append) == 0
+    assert sweep.enqueue_due_operations(rung.append) == 1
+    assert sweep.enqueue_due_operations(rung.append) == 0
     assert rung == [operation.pk]
 
 
@@ -135,7 +135,7 @@ def test_the_sweep_alone_is_enough(create):
     operation = create()
 
     def is_over():
-        sweep.take_over(run.advance)
+        sweep.enqueue_due_operations(run.advance_operation)
         operation.refresh_from_db()
         return operation.is_over
 
@@ -145,27 +145,27 @@ def test_the_sweep_alone_is_enough(create):
 
 def test_an_owner_elsewhere_is_missed_at_once_where_the_database_can_tell(create):
     operation = create()
-    with Presence() as presence:
+    with LivenessLock() as presence:
         operation.claim("another-machine|1|2|3.00", LEASE, presence.acquire)
-        assert not has_left(operation.pk, operation.fence)
-        sweep.take_over(lambda pk: None)
+        assert not is_lock_released(operation.pk, operation.fence)
+        sweep.enqueue_due_operations(lambda pk: None)
         assert Operation.objects.get(pk=operation.pk).owner
     on_postgres = connection.vendor == "postgresql"
     if on_postgres:  # its server notices a moment after the client has gone
-        until(lambda: has_left(operation.pk, operation.fence))
+        until(lambda: is_lock_released(operation.pk, operation.fence))
     else:
-        assert not has_left(operation.pk, operation.fence)
-    sweep.take_over(lambda pk: None)
+        assert not is_lock_released(operation.pk, operation.fence)
+    sweep.enqueue_due_operations(lambda pk: None)
     assert bool(Operation.objects.get(pk=operation.pk).owner) != on_postgres
 
 
 def test_who_lives_and_only_lost_the_database_did_not_crash(create):
     """Three crashes are poison; a server that restarts ends nobody's process."""
     operation = create()
-    with Presence() as presence:
+    with LivenessLock() as presence:
         operation.claim(current_owner(), LEASE, presence.acquire)
     _await_unlocked(operation)
-    sweep.take_over(lambda pk: None)
+    sweep.enqueue_due_operations(lambda pk: None)
     operation.refresh_from_db()
     on_postgres = connection.vendor == "postgresql"
     assert (operation.owner == "", operation.crashes) == (on_postgres, 0)
@@ -176,11 +176,11 @@ def test_who_lives_and_could_not_renew_its_lease_did_not_crash(create, monkeypat
     operation = create()
     held = Operation.objects.filter(pk=operation.pk)
     monkeypatch.setattr(run, "_advance", lambda journal: None)
-    for _ in range(run.MOST_CRASHES + 1):
-        assert run.advance(operation.pk)
+    for _ in range(run.MAX_CRASHES + 1):
+        assert run.advance_operation(operation.pk)
         held.update(lease_until=Now() - timedelta(seconds=1))
     operation.refresh_from_db()
-    assert (operation.fence, operation.crashes) == (run.MOST_CRASHES + 1, 0)
+    assert (operation.fence, operation.crashes) == (run.MAX_CRASHES + 1, 0)
 
 
 @pytest.mark.parametrize("restarted", [True, False])
@@ -188,12 +188,14 @@ def test_an_owner_elsewhere_crashed_unless_its_lock_went_with_the_server(
     create, monkeypatch, restarted
 ):
     operation = create()
-    with Presence() as presence:
+    with LivenessLock() as presence:
         operation.claim("another-machine|1|2|3.00", LEASE, presence.acquire)
     _await_unlocked(operation)
     if restarted:  # the server began after the lease was renewed last
-        monkeypatch.setattr(presences.wiring, "lease", lambda: timedelta(days=9999))
-    sweep.take_over(lambda pk: None)
+        monkeypatch.setattr(
+            presences.wiring, "get_lease_duration", lambda: timedelta(days=9999)
+        )
+    sweep.enqueue_due_operations(lambda pk: None)
     operation.refresh_from_db()
     on_postgres = connection.vendor == "postgresql"
     expected = (True, not restarted) if on_postgres else (False, False)
@@ -203,7 +205,7 @@ def test_an_owner_elsewhere_crashed_unless_its_lock_went_with_the_server(
 def _await_unlocked(operation):
     """Its server notices a moment after the client has gone."""
     if connection.vendor == "postgresql":
-        until(lambda: has_left(operation.pk, operation.fence))
+        until(lambda: is_lock_released(operation.pk, operation.fence))
 
 
 def test_a_plan_of_a_lost_lease_leaves_the_definition_alone(
@@ -219,7 +221,7 @@ def test_a_plan_of_a_lost_lease_leaves_the_definition_alone(
         return rules.planner(*args)
 
     monkeypatch.setitem(OPERATIONS, "create", replace(rules, planner=plan_slowly))
-    run.advance(operation.pk)
+    run.advance_operation(operation.pk)
     assert Cluster.objects.get(name="a").ticket == before
     assert not DiscoveryToken.objects.exists()
     assert Operation.objects.get(pk=operation.pk).plan is None
@@ -238,7 +240,7 @@ def test_a_change_in_several_acts_is_stopped_before_it_shows(
 
     with monkeypatch.context() as slow:
         slow.setattr(MemoryDriver, "create_volume", make_slowly)
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
     assert "create_volume" not in {verb for verb, _ in world.counts()}
     assert finish(operation).state == "succeeded"
     assert max(world.counts().values()) == 1

@@ -10,10 +10,10 @@ from django.db.models.functions import Now
 from clusters import actions, queries
 from clusters.actions import logins as desk
 from clusters.core.errors import NotFoundError, SpecError
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.engine import logins, sweep
 from clusters.models import Cluster, LoginTrial, Snapshot
-from clusters.models.cluster_login import seal_login
+from clusters.models.cluster_login import encrypt_login
 from clusters.tasks import reconcile
 from tests.engine.conftest import ASKER
 
@@ -24,7 +24,7 @@ USERS = {"root": "hunter2"}
 def place(settings, tmp_path, monkeypatch):
     """A home of its own, and a worker that hears the bell at once."""
     settings.PANEL_HOME = tmp_path
-    monkeypatch.setattr(desk, "ring_login", logins.settle)
+    monkeypatch.setattr(desk, "enqueue_credentials_test", logins.run_credential_test)
     return tmp_path / "snapshots"
 
 
@@ -47,7 +47,7 @@ def refusal(**given):
 
 
 def note():
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     page = queries.cluster_page("a")
     assert page.verdict.state == "healthy"
     (found,) = page.verdict.notes
@@ -63,14 +63,14 @@ def test_without_a_login_there_is_no_snapshot_and_a_way_out(locked, finish):
 
 def test_with_one_snapshots_are_taken_and_proven(locked, finish, place):
     set_login()
-    assert (note().code, queries.cluster_login("a").user) == ("logged_in", "root")
+    assert (note().code, queries.cluster_credentials("a").user) == ("logged_in", "root")
     assert queries.cluster_page("a").verdict.wants_login
     assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
     card = next(place.rglob("*.json")).read_text()
     assert json.loads(card)["authentication"] is True
     assert "hunter2" not in card
     row = Snapshot.objects.get()
-    assert finish(actions.prove_snapshot(ASKER, row.pk)).state == "succeeded"
+    assert finish(actions.verify_snapshot(ASKER, row.pk)).state == "succeeded"
 
 
 def test_a_wrong_password_changes_nothing(locked):
@@ -97,26 +97,27 @@ def test_what_nobody_can_try_is_kept_only_when_that_is_accepted(locked, world):
     assert "No member of a answers." in str(problem.text)
     assert not Cluster.objects.get().sealed_login
     set_login(accept=["login_untested"])
-    assert queries.cluster_login("a").user == "root"
+    assert queries.cluster_credentials("a").user == "root"
 
 
 def test_without_a_worker_nothing_is_kept(locked, monkeypatch):
-    monkeypatch.setattr(desk, "ring_login", lambda _: None)
-    monkeypatch.setattr(desk, "LONGEST_WAIT", 0.1)
+    monkeypatch.setattr(desk, "enqueue_credentials_test", lambda _: None)
+    monkeypatch.setattr(desk, "MAX_WAIT_SECONDS", 0.1)
     assert "No worker" in str(refusal().text)
 
 
 def test_a_lost_message_is_found_by_the_sweep(locked):
     trial = LoginTrial.objects.create(
-        cluster=locked, sealed_login=seal_login(Login(user="root", password="hunter2"))
+        cluster=locked,
+        sealed_login=encrypt_login(EtcdLogin(user="root", password="hunter2")),
     )
-    assert logins.waiting_logins() == []
+    assert logins.get_pending_credential_tests() == []
     LoginTrial.objects.update(created_at=Now() - timedelta(seconds=5))
-    assert logins.waiting_logins() == [trial.pk]
+    assert logins.get_pending_credential_tests() == [trial.pk]
     reconcile(lambda: False)
-    assert queries.cluster_login("a").user == "root"
+    assert queries.cluster_credentials("a").user == "root"
     LoginTrial.objects.update(created_at=Now() - timedelta(hours=1), state="asked")
-    assert logins.waiting_logins() == []
+    assert logins.get_pending_credential_tests() == []
     assert not LoginTrial.objects.exists(), "nobody waits for it any more"
 
 
@@ -136,7 +137,7 @@ def test_a_cluster_that_is_not_there(db):
 def test_it_is_forgotten(locked):
     set_login()
     actions.forget_login(ASKER, "a")
-    assert queries.cluster_login("a") == queries.LoginView()
+    assert queries.cluster_credentials("a") == queries.CredentialsView()
     assert note().code == "auth_on"
 
 
@@ -153,7 +154,7 @@ def test_a_lost_key_is_told_and_stops_nothing_else(locked, finish, settings):
     set_login()
     settings.SECRET_KEY = "another key, long enough to be one" * 2
     assert "secret key has changed" in note().what
-    assert "secret key has changed" in queries.cluster_login("a").reason
+    assert "secret key has changed" in queries.cluster_credentials("a").reason
     done = finish(actions.take_snapshot(ASKER, "a"))
     assert (done.state, done.code) == ("failed", "secret_key_lost")
     set_login()
@@ -165,8 +166,8 @@ def test_a_new_cluster_from_a_snapshot_has_its_users_and_the_same_login(locked, 
     finish(actions.take_snapshot(ASKER, "a"))
     row = Snapshot.objects.get()
     assert finish(actions.restore_as_new(ASKER, row.pk, "b")).state == "succeeded"
-    assert queries.cluster_login("b").user == "root"
-    sweep.look_at_clusters()
+    assert queries.cluster_credentials("b").user == "root"
+    sweep.check_clusters()
     assert [n.code for n in queries.cluster_page("b").verdict.notes] == ["logged_in"]
 
 
@@ -175,7 +176,7 @@ def test_a_majority_that_is_gone_is_recovered_with_the_login(locked, world, fini
     for name in ("etcd1", "etcd2"):
         world.remove(f"a-{name}")
         world.remove(f"a-{name}-data")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     done = finish(actions.recover_cluster(ASKER, "a", confirm="a"))
     assert done.state == "succeeded", done
     assert note().code == "logged_in"

@@ -33,7 +33,7 @@ def goes_on(operation):
 def test_the_leader_has_changed(halfway):
     rows = {member.name: member for member in queries.cluster_page("a").members}
     spec = Cluster.objects.get().to_spec()
-    calls = wiring.tools_for(spec).etcd(spec).membership("etcd1")
+    calls = wiring.build_backends(spec).etcd(spec).membership("etcd1")
     calls.move_leader(int(rows["etcd3"].id, 16))
     look()
     assert queries.cluster_page("a").members[2].is_leader

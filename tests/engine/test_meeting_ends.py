@@ -42,7 +42,7 @@ def work_aside(operation):
         from django.db import connection
 
         try:
-            run.advance(operation.pk)
+            run.advance_operation(operation.pk)
         finally:
             connection.close()
 

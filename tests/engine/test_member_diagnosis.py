@@ -86,7 +86,7 @@ def test_the_log_is_not_read_again_while_nothing_changes(
     again = row_of(cluster)
     assert reads == ["a-etcd2"]
     assert (again.why, again.evidence) == (first.why, first.evidence)
-    monkeypatch.setattr(member_diagnosis, "READ_AGAIN", timedelta(0))
+    monkeypatch.setattr(member_diagnosis, "LOG_READ_INTERVAL", timedelta(0))
     row_of(cluster)
     assert reads == ["a-etcd2"] * 2
 
@@ -96,11 +96,11 @@ def test_a_cause_is_kept_while_a_member_is_just_starting(cluster, world, monkeyp
     for _ in range(3):
         world.crash("a-etcd2", 1)
     first = row_of(cluster)
-    monkeypatch.setattr(member_diagnosis, "READ_AGAIN", timedelta(0))
+    monkeypatch.setattr(member_diagnosis, "LOG_READ_INTERVAL", timedelta(0))
     monkeypatch.setattr(MemoryDriver, "log_tail", lambda *_: ("it starts",))
     again = row_of(cluster)
     assert (again.cause, again.why) == ("disk_full", first.why)
-    monkeypatch.setattr(member_diagnosis, "KNOWN_FOR", timedelta(0))
+    monkeypatch.setattr(member_diagnosis, "CAUSE_LIFETIME", timedelta(0))
     assert row_of(cluster).cause == ""
 
 

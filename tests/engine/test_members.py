@@ -9,7 +9,7 @@ from clusters.core.plan import StepKind
 from clusters.engine import limits, sweep, watch
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Member, PortLease
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.changing import is_well, refused
 from tests.engine.conftest import ASKER
 
@@ -98,7 +98,7 @@ def test_a_resize_that_fails_ends_at_an_odd_size(cluster, change, world):
 def test_a_resize_that_is_cancelled_half_way_ends_at_an_odd_size(
     cluster, world, finish, monkeypatch
 ):
-    operation = actions.change_members(ASKER, "a", Wish(kind="resize", size=5))
+    operation = actions.change_members(ASKER, "a", ChangeRequest(kind="resize", size=5))
     from clusters.engine import runner
 
     original = runner.StepRunner._record
@@ -142,7 +142,7 @@ def test_a_member_leads_when_it_is_asked_to(cluster, change):
 
 def test_a_stopped_member_is_left_alone_until_it_is_started(cluster, change, world):
     assert change("stop", "etcd2").state == "succeeded"
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     page = queries.cluster_page("a")
     assert page.verdict.state == "degraded"
     assert "Stopped by" in page.members[1].why
@@ -263,7 +263,7 @@ def test_a_learner_that_never_catches_up_is_taken_back(
     cluster, change, world, monkeypatch
 ):
     soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=1)}
-    monkeypatch.setattr(limits, "STEP_LIMITS", soon)
+    monkeypatch.setattr(limits, "STEP_TIMEOUTS", soon)
     world.refuse("member_promote", code="members_changing", times=10_000)
     assert change("add", accept=["size_even"]).state == "failed"
     is_well(3)

@@ -3,13 +3,13 @@
 import pytest
 
 from clusters import queries
-from clusters.core.operations import OPERATIONS, OperationRules, Right
+from clusters.core.operations import OPERATIONS, ClusterPermission, OperationRules
 from clusters.core.outcome import Done
-from clusters.core.plan import StepKind, on
-from clusters.core.plan.order import in_turn
+from clusters.core.plan import StepKind, member_step
+from clusters.core.plan.order import in_sequence
 from clusters.core.text import say
 from clusters.engine.execute import HANDLERS
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 from clusters.models import Cluster, Operation
 from tests.engine.conftest import ASKER
 
@@ -29,11 +29,11 @@ def test_one_row_one_planner_one_handler(
     rung = []
 
     def plan_wake(spec, _observed):
-        return in_turn(
-            on(member, ring_bell, say("it sleeps")) for member in spec.voters
+        return in_sequence(
+            member_step(member, ring_bell, say("it sleeps")) for member in spec.voters
         )
 
-    class RingBell(Handler):
+    class RingBell(StepHandler):
         def observe(self, job):
             return job.member.name in rung
 
@@ -46,7 +46,7 @@ def test_one_row_one_planner_one_handler(
     rules = OperationRules(
         planner=plan_wake,
         deadline_minutes=1,
-        permission=Right.CHANGE,
+        permission=ClusterPermission.CHANGE,
         title=lambda name: say("Wake {name}", name=name),
         watch_label=say("Watch it wake up"),
         success=say("All are awake."),

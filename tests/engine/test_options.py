@@ -5,7 +5,7 @@ import pytest
 from clusters import actions, queries
 from clusters.engine import watch
 from clusters.models import Cluster, Operation
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.changing import is_well, refused
 from tests.engine.conftest import ASKER
 
@@ -108,7 +108,7 @@ def test_a_database_that_has_grown_meanwhile_is_seen(cluster, world, finish):
     watch.observe_cluster(cluster)
     quota = {"quota_backend_bytes": 16 * 1024**2}
     operation = actions.change_members(
-        ASKER, "a", Wish(kind="configure", options=quota)
+        ASKER, "a", ChangeRequest(kind="configure", options=quota)
     )
     world.fill("a-etcd2", 20 * 1024**2)
     done = finish(operation)

@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from clusters import queries
 from clusters.core.labels import object_labels
-from clusters.drivers.base import Launch
+from clusters.drivers.base import LaunchSpec
 from clusters.engine import watch, wiring
 from clusters.models import Cluster, Installation, Observation
 
@@ -40,7 +40,7 @@ def unstarted(host, world):
     driver.create_network("gone-net", labels)
     driver.create_volume("gone-etcd1-data", labels)
     driver.create_instance(
-        Launch(
+        LaunchSpec(
             name="gone-etcd1",
             member="etcd1",
             version="3.7.4",

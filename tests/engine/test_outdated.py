@@ -9,7 +9,7 @@ from clusters.core.errors import ConflictError
 from clusters.engine import run, sweep, watch, wiring
 from clusters.engine.runner import StepRunner
 from clusters.models import Cluster, Installation, Observation, Operation, Snapshot
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.arranged import InPostgres, InSqlite
 from tests.engine.changing import is_well
 from tests.engine.conftest import ASKER
@@ -62,7 +62,7 @@ def ask(cluster, finish):
     snapshot = Snapshot.objects.get().pk
 
     def wish(kind, **wanted):
-        wished = Wish(kind=kind, **wanted)
+        wished = ChangeRequest(kind=kind, **wanted)
         accept = ["single_member"]
         return actions.change_members(ASKER, "a", wished, confirm="a", accept=accept)
 
@@ -102,7 +102,7 @@ def test_adoption_recovers_the_definition(history, forget, on_host, ask, finish)
     current = forget(*history.split())
     before = on_host()
 
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     page = queries.cluster_page("a")
     assert (page.verdict.code, page.next_act.offer) == (CODE, "adopt")
     with pytest.raises(ConflictError) as refusal:
@@ -136,7 +136,7 @@ def test_an_operation_active_in_the_backup_is_not_rolled_back(
     operation = ask(name)
     with monkeypatch.context() as patch:
         patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
     backup = back_up()
     assert finish(operation).state == "succeeded"
     current, before = definition(), on_host()
@@ -195,9 +195,9 @@ def test_members_that_are_down_get_their_ids_once_they_answer(forget, driver):
 def test_a_removed_container_is_recreated_on_the_newer_volume(forget, driver, finish):
     current = forget("replace")
     driver.remove_instance(driver.find_instance("a-etcd2").id)
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     actions.adopt_members(ASKER, "a")
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     assert finish(Operation.objects.get(kind="repair")).state == "succeeded"
     assert definition() == current
 

@@ -25,7 +25,7 @@ def joins(world):
 
 def test_a_panel_that_was_made_anew_joins_again(cluster, world):
     world.put_panel_inside()
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert verdict() == "healthy"
     assert joins(world) == 2
 
@@ -42,7 +42,7 @@ def test_who_goes_on_in_another_container_joins_before_it_asks_members(
 
 
 def test_a_panel_on_the_network_does_not_join_twice(cluster, world):
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert joins(world) == 1
 
 
@@ -50,12 +50,12 @@ def test_a_network_of_somebody_else_is_not_joined(cluster, world):
     world.put_panel_inside()
     world.remove("a-net")
     world.add_network("a-net", LABELS)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert joins(world) == 1
 
 
 def test_a_network_that_is_gone_is_not_joined(cluster, world):
     world.put_panel_inside()
     world.remove("a-net")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert joins(world) == 1

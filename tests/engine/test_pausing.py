@@ -11,7 +11,7 @@ from clusters.core.errors import ConflictError
 from clusters.engine import failpoints, run, sweep, watch
 from clusters.engine.journal import Journal
 from clusters.models import Cluster, Operation
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.changing import is_well
 from tests.engine.conftest import ASKER
 from tests.engine.failpoint_runs import in_a_child, status_of
@@ -36,7 +36,9 @@ def begin(arrange, create, finish, world):
             world.offer_image(f"quay.io/coreos/etcd:v{release}")
         assert finish(create(version=OLD)).state == "succeeded"
         look()
-        lead = actions.change_members(ASKER, "a", Wish(kind="lead", member="etcd1"))
+        lead = actions.change_members(
+            ASKER, "a", ChangeRequest(kind="lead", member="etcd1")
+        )
         assert finish(lead).state == "succeeded"
 
     arrange("etcd1 leads", make)
@@ -45,7 +47,7 @@ def begin(arrange, create, finish, world):
         look()
         asked = wish or ASKED.get(kind, {})
         return actions.change_members(
-            ASKER, "a", Wish(kind=kind, pause_on_failure=pauses, **asked)
+            ASKER, "a", ChangeRequest(kind=kind, pause_on_failure=pauses, **asked)
         )
 
     return ask
@@ -76,7 +78,7 @@ def rest(operation):
     """Be the worker until it stands still or is over."""
     for _ in range(200):
         Operation.objects.filter(pk=operation.pk).update(next_run_at=Now())
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
         operation.refresh_from_db()
         if operation.is_over or operation.paused_at:
             return queries.operation_progress(operation.pk)
@@ -111,8 +113,8 @@ def test_while_it_stands_still_no_worker_takes_it_and_no_time_runs_out(begin):
     Operation.objects.filter(pk=operation.pk).update(
         next_run_at=long_ago, started_at=long_ago, paused_at=long_ago
     )
-    assert sweep.take_over(run.advance) == 0
-    assert not run.advance(operation.pk)
+    assert sweep.enqueue_due_operations(run.advance_operation) == 0
+    assert not run.advance_operation(operation.pk)
     assert releases() == [OLD] * 3
     actions.resume_operation(ASKER, operation.pk)
     assert rest(operation).state == "succeeded"
@@ -126,10 +128,10 @@ def test_a_worker_that_dies_on_the_way_to_the_pause_changes_nothing_of_it(
 
     def die():
         failpoints._ARMED["create_member.after_call"] = "kill"
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
 
     assert os.WIFSIGNALED(status_of(in_a_child(die)))
-    assert sweep.take_over(run.advance) == 1
+    assert sweep.enqueue_due_operations(run.advance_operation) == 1
     assert rest(operation).paused_by
     assert releases() == [OLD, NEW, OLD]
 
@@ -140,14 +142,14 @@ def test_a_worker_that_dies_while_one_is_taken_back_is_followed_by_another(
     operation = begin()
     pause_at("stop_member etcd2")
     rest(operation)
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
 
     def die():
         failpoints._ARMED["remove_member.after_call"] = "kill"
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
 
     assert os.WIFSIGNALED(status_of(in_a_child(die)))
-    assert sweep.take_over(run.advance) == 1
+    assert sweep.enqueue_due_operations(run.advance_operation) == 1
     assert rest(operation).latest_member == ""
     assert releases() == [OLD] * 3
 
@@ -204,7 +206,7 @@ def test_it_alone_is_taken_back_and_tried_again(begin, world, kind):
     operation = begin(kind, pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
     assert rest(operation).code == "member_exited"
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
     held = rest(operation)
     assert (held.state, held.paused_by) == ("running", "(command)")
     assert held.advice == "etcd3 was rolled back to its previous state."
@@ -221,14 +223,14 @@ def test_one_after_the_other_is_taken_back_as_somebody_asks(begin, pause_at):
     operation = begin()
     pause_at("stop_member etcd3")
     assert rest(operation).latest_member == "etcd3"
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
     assert rest(operation).latest_member == "etcd2"
     assert releases() == [OLD, NEW, OLD]
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
     assert rest(operation).latest_member == ""
     assert releases() == [OLD] * 3
     with pytest.raises(ConflictError, match="No member"):
-        actions.take_member_back(ASKER, operation.pk)
+        actions.roll_back_member(ASKER, operation.pk)
     actions.resume_operation(ASKER, operation.pk)
     assert rest(operation).state == "succeeded"
 
@@ -248,7 +250,7 @@ def test_one_that_cannot_go_back_either_is_still_left_to_a_person(begin, world):
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"], times=2)
     rest(operation)
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
     held = rest(operation)
     assert (held.code, held.latest_member) == ("roll_back_failed", "etcd3")
     actions.resume_operation(ASKER, operation.pk)
@@ -260,7 +262,7 @@ def test_a_cancel_while_one_is_taken_back_takes_back_all(begin, world, monkeypat
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
     rest(operation)
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
     begun = Journal.begin
 
     def begin_and_cancel(self, records, lines, *, touching):
@@ -282,7 +284,7 @@ def test_options_that_come_in_two_rounds_go_back_one_round(begin, pause_at):
     Operation.objects.filter(pk=operation.pk).update(pause_actor="")
     pause_at("keep_options a")
     assert rest(operation).how_far == "Members with the new options: 0 of 3."
-    actions.take_member_back(ASKER, operation.pk)
+    actions.roll_back_member(ASKER, operation.pk)
     assert rest(operation).latest_member == "etcd3"
     actions.resume_operation(ASKER, operation.pk)
     assert rest(operation).state == "succeeded"

@@ -9,13 +9,17 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import BackendError, SpecError
-from clusters.core.places import PlaceAddress, PlaceRequest, Secrets
+from clusters.core.places import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
 from clusters.core.text import say
 from clusters.engine import copy_process, places, wiring
-from clusters.engine.copying import Copier
+from clusters.engine.copying import SnapshotCopier
 from clusters.engine.pacing import Interrupted
 from clusters.models import Place, PlaceCopy, Snapshot
-from clusters.snapshots.places import SnapshotPlace
+from clusters.snapshots.places import SnapshotDestination
 from tests.engine.conftest import ASKER
 from tests.engine.test_places import look
 from tests.kept import keep
@@ -34,10 +38,12 @@ def home(db, settings, tmp_path):
 def nas(home, tmp_path):
     """A folder that is a place of this panel, as another panel would open it."""
     (tmp_path / "nas").mkdir()
-    where = PlaceAddress(address=str(tmp_path / "nas"))
-    actions.add_place(ASKER, PlaceRequest(name="nas", where=where, secrets=Secrets()))
+    where = DestinationAddress(address=str(tmp_path / "nas"))
+    actions.add_destination(
+        ASKER, DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
+    )
     look()
-    return SnapshotPlace(where, Secrets())
+    return SnapshotDestination(where, DestinationSecrets())
 
 
 def look_again():
@@ -50,24 +56,24 @@ def refuse(*_given):
 
 
 def test_a_folder_on_the_panels_disk_is_recognised(nas):
-    assert queries.place_row("nas").on_panel_disk
+    assert queries.destination_row("nas").on_panel_disk
 
 
 def test_an_unexpected_error_is_shown_and_the_pause_grows(nas, home, monkeypatch):
     usable_meanwhile, pauses = [], []
 
     def save(*_given):
-        usable_meanwhile.append(queries.place_row("nas").usable)
+        usable_meanwhile.append(queries.destination_row("nas").usable)
         raise RuntimeError("surprise")
 
-    monkeypatch.setattr(SnapshotPlace, "save", save)
+    monkeypatch.setattr(SnapshotDestination, "save", save)
     keep(home)
     for _ in range(3):
         look_again()
         place = Place.objects.get()
         pauses.append((place.next_try_at - place.looked_at).seconds // 30)
     assert (pauses, usable_meanwhile) == ([1, 2, 4], [True, False, False])
-    assert "surprise" in queries.place_row("nas").reason
+    assert "surprise" in queries.destination_row("nas").reason
 
 
 def test_an_interrupted_copy_is_no_failure(nas, home, monkeypatch):
@@ -75,28 +81,37 @@ def test_an_interrupted_copy_is_no_failure(nas, home, monkeypatch):
         yield b"begun"
         raise Interrupted
 
-    monkeypatch.setattr(Copier, "_read", read)
+    monkeypatch.setattr(SnapshotCopier, "_read", read)
     keep(home)
-    places.visit(Place.objects.get().pk, wiring.shelf(), lambda: False)
-    assert (queries.place_row("nas").code, nas.keys()) == ("", set())
+    places.sync_destination(
+        Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
+    )
+    assert (queries.destination_row("nas").code, nas.keys()) == ("", set())
 
 
 def test_one_snapshot_that_fails_holds_up_no_other(nas, home, monkeypatch):
     older = keep(home, taken_at="2026-01-01T00:00:00Z")
-    bad, read = keep(home, taken_at="2026-01-02T00:00:00Z"), Copier._read
+    bad, read = keep(home, taken_at="2026-01-02T00:00:00Z"), SnapshotCopier._read
     monkeypatch.setattr(
-        Copier, "_read", lambda me, key: refuse() if key == bad.key else read(me, key)
+        SnapshotCopier,
+        "_read",
+        lambda me, key: refuse() if key == bad.key else read(me, key),
     )
     look()
-    assert (queries.place_row("nas").code, nas.keys()) == ("place_full", {older.key})
+    assert (queries.destination_row("nas").code, nas.keys()) == (
+        "place_full",
+        {older.key},
+    )
 
 
 def test_a_truncated_local_snapshot_is_reported_and_not_retried_at_once(nas, home):
     bad, good = keep(home, revision=1), keep(home, revision=2)
-    wiring.shelf().folder.data(bad.key).write_bytes(b"cut")
-    places.visit(Place.objects.get().pk, wiring.shelf(), lambda: False)
-    assert (places.due(), nas.keys()) == ((), {good.key})
-    assert bad.key in queries.place_row("nas").reason
+    wiring.get_snapshot_catalog().folder.data(bad.key).write_bytes(b"cut")
+    places.sync_destination(
+        Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
+    )
+    assert (places.get_due_destinations(), nas.keys()) == ((), {good.key})
+    assert bad.key in queries.destination_row("nas").reason
 
 
 def test_the_cap_leaves_time_to_download_a_fetched_snapshot(
@@ -129,24 +144,27 @@ def test_the_copy_process_finds_a_relative_home(nas, home, monkeypatch):
     monkeypatch.chdir(home.parent)
     monkeypatch.setenv("ETCDPANEL_HOME", home.name)
     monkeypatch.setattr(subprocess, "Popen", print_home)
-    copy_process.start(Place.objects.get().pk, 0)
+    copy_process.start_sync_process(Place.objects.get().pk, 0)
     assert started[0].communicate()[0].decode().strip() == str(home)
 
 
 def test_a_place_that_refuses_deletions_still_gets_copies(nas, home, monkeypatch):
     old = keep(home, revision=1)
     look()
-    monkeypatch.setattr(SnapshotPlace, "remove", refuse)
+    monkeypatch.setattr(SnapshotDestination, "remove", refuse)
     actions.delete_snapshot(ASKER, old.pk)
     new = keep(home, revision=2)
     look()
-    assert (queries.place_row("nas").usable, nas.keys()) == (False, {old.key, new.key})
+    assert (queries.destination_row("nas").usable, nas.keys()) == (
+        False,
+        {old.key, new.key},
+    )
 
 
 def test_a_download_does_not_wait_for_the_pause_of_a_full_place(nas, home):
     row = keep(home)
     look()
-    shutil.rmtree(wiring.shelf().folder.data(row.key).parent)
+    shutil.rmtree(wiring.get_snapshot_catalog().folder.data(row.key).parent)
     look()
     now = timezone.now()
     Place.objects.update(
@@ -171,7 +189,9 @@ def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
     keep(home, revision=2)
     with s3_server(tmp_path) as server, s3_proxy(server, no_checksums) as url:
         where = bucket_at(url, "etcd")
-        actions.add_place(ASKER, PlaceRequest(name="s3", where=where, secrets=KEY))
+        actions.add_destination(
+            ASKER, DestinationRequest(name="s3", where=where, secrets=KEY)
+        )
         look()
     place = Place.objects.get()
     assert (place.code, place.rejects_checksums) == ("", True)

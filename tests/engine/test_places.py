@@ -8,10 +8,14 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import NotFoundError, SpecError
-from clusters.core.places import PlaceAddress, PlaceRequest, Secrets
+from clusters.core.places import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
 from clusters.engine import places, wiring
 from clusters.models import Place, Snapshot
-from clusters.snapshots.places import SnapshotPlace
+from clusters.snapshots.places import SnapshotDestination
 from tests.engine.conftest import ASKER
 
 
@@ -28,12 +32,12 @@ def add(home, tmp_path):
     def ask(name="nas", passphrase=""):
         folder = tmp_path / name
         folder.mkdir(exist_ok=True)
-        request = PlaceRequest(
+        request = DestinationRequest(
             name=name,
-            where=PlaceAddress(address=str(folder)),
-            secrets=Secrets(passphrase=passphrase),
+            where=DestinationAddress(address=str(folder)),
+            secrets=DestinationSecrets(passphrase=passphrase),
         )
-        actions.add_place(ASKER, request)
+        actions.add_destination(ASKER, request)
         return folder
 
     return ask
@@ -50,11 +54,11 @@ def take(cluster, home, finish):
 
 def look():
     """What the scheduler and a worker do."""
-    wiring.shelf().maintain()
-    while due := places.due():
+    wiring.get_snapshot_catalog().maintain()
+    while due := places.get_due_destinations():
         for place in due:
-            places.visit(place, wiring.shelf(), lambda: False)
-        wiring.shelf().maintain()
+            places.sync_destination(place, wiring.get_snapshot_catalog(), lambda: False)
+        wiring.get_snapshot_catalog().maintain()
 
 
 def files(folder):
@@ -73,7 +77,7 @@ def test_each_snapshot_is_copied_and_deleted_there_with_it(take, add):
     name = taken.key.rpartition("/")[2]
     assert files(folder) == {f"{name}.db", f"{name}.json"}
     assert row().places == ("nas",)
-    assert queries.place_row("nas").waiting == 0
+    assert queries.destination_row("nas").waiting == 0
 
     actions.delete_snapshot(ASKER, taken.pk)
     look()
@@ -94,7 +98,7 @@ def test_when_the_panels_disk_is_gone_the_copies_are_restored(take, add, home, f
     assert refused.value.code == "snapshot_away"
 
     operation = actions.restore_as_new(ASKER, found.id, "b")
-    why = wiring.shelf().request_download(
+    why = wiring.get_snapshot_catalog().request_download(
         Snapshot.objects.get().key
     )  # as its step does
     assert str(why) == "The snapshot is being copied to the panel's disk."
@@ -110,7 +114,7 @@ def test_a_new_panel_finds_what_others_have_copied(take, add):
     before = queries.snapshot_list()[0]
     Place.objects.all().delete()
     Snapshot.objects.all().delete()
-    shutil.rmtree(wiring.shelf().folder._root)
+    shutil.rmtree(wiring.get_snapshot_catalog().folder._root)
     add()
     look()
     assert [one.id for one in queries.snapshot_list()[0]] == [o.id for o in before]
@@ -127,7 +131,7 @@ def test_a_disk_that_is_not_mounted_is_told_and_loses_nothing(take, add):
     folder.mkdir()
     Place.objects.update(listed_at=None)
     look()
-    place = queries.place_row("nas")
+    place = queries.destination_row("nas")
     assert (place.usable, place.code) == (False, "place_empty")
     assert place.copies == 1
     assert list(folder.iterdir()) == []
@@ -136,18 +140,18 @@ def test_a_disk_that_is_not_mounted_is_told_and_loses_nothing(take, add):
 def test_a_copy_that_is_not_what_was_copied_is_dropped_and_made_again(
     take, add, monkeypatch
 ):
-    folder, whole = add(), SnapshotPlace.read_chunks
-    monkeypatch.setattr(SnapshotPlace, "read_chunks", lambda *_: iter([b"other"]))
+    folder, whole = add(), SnapshotDestination.read_chunks
+    monkeypatch.setattr(SnapshotDestination, "read_chunks", lambda *_: iter([b"other"]))
     take()
     look()
-    place = queries.place_row("nas")
+    place = queries.destination_row("nas")
     assert (place.code, place.copies, place.waiting) == ("copy_altered", 0, 1)
     assert files(folder) == set()
 
-    monkeypatch.setattr(SnapshotPlace, "read_chunks", whole)
+    monkeypatch.setattr(SnapshotDestination, "read_chunks", whole)
     Place.objects.update(next_try_at=timezone.now())
     look()
-    place = queries.place_row("nas")
+    place = queries.destination_row("nas")
     assert (place.usable, place.copies) == (True, 1)
 
 
@@ -176,9 +180,9 @@ def test_one_place_that_fails_holds_no_other_back(take, add):
     add("nas")
     take()
     look()
-    assert queries.place_row("away").code == "folder_missing"
-    assert queries.place_row("nas").copies == 1
-    assert places.due() == ()  # the other one is tried again later
+    assert queries.destination_row("away").code == "folder_missing"
+    assert queries.destination_row("nas").copies == 1
+    assert places.get_due_destinations() == ()  # the other one is tried again later
 
 
 def test_only_one_worker_is_at_a_place(take, add):
@@ -186,9 +190,9 @@ def test_only_one_worker_is_at_a_place(take, add):
     take()
     place = Place.objects.get()
     Place.objects.update(owner="somebody", busy_until=timezone.now() + places.LEASE)
-    assert places.due() == ()
-    places.visit(place.pk, wiring.shelf(), lambda: False)
-    assert queries.place_row("nas").copies == 0
+    assert places.get_due_destinations() == ()
+    places.sync_destination(place.pk, wiring.get_snapshot_catalog(), lambda: False)
+    assert queries.destination_row("nas").copies == 0
 
 
 def test_a_place_is_removed_only_by_its_name_and_keeps_its_copies(take, add):
@@ -196,8 +200,8 @@ def test_a_place_is_removed_only_by_its_name_and_keeps_its_copies(take, add):
     take()
     look()
     with pytest.raises(SpecError):
-        actions.remove_place(ASKER, "nas", confirm="nos")
-    actions.remove_place(ASKER, "nas", confirm="nas")
+        actions.remove_destination(ASKER, "nas", confirm="nos")
+    actions.remove_destination(ASKER, "nas", confirm="nas")
     look()
     assert len(files(folder)) == 2
     assert row().places == ()

@@ -23,7 +23,7 @@ def settling(create):
 
     def settle():
         try:
-            ports._write(journal, cluster, spec)
+            ports._save_ports(journal, cluster, spec)
         finally:
             connection.close()
 

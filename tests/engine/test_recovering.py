@@ -36,14 +36,14 @@ def other(other_world, transactional_db):
 def go_away(world):
     """The machine is gone for the panel, and what runs there runs on."""
     world.stop_engine()
-    sweep.look_at_hosts()
-    sweep.look_at_clusters()
+    sweep.check_hosts()
+    sweep.check_clusters()
 
 
 def come_back(world):
     world.start_engine()
-    sweep.look_at_hosts()
-    sweep.look_at_clusters()
+    sweep.check_hosts()
+    sweep.check_clusters()
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def away(cluster, world, other, finish):
     write(world, "a", 5)
     assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
     write(world, "a", 3)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     go_away(world)
     return world
 
@@ -68,7 +68,7 @@ def test_a_cluster_whose_machine_is_gone_begins_again_on_another(away, finish):
     before = Cluster.objects.get()
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.next_act.offer) == ("unreachable", "hosts")
-    found = queries.recovery("a")
+    found = queries.preview_recovery("a")
     assert {member.goes_to for member in found.members} == {"other"}
     assert found.lost.startswith("3 writes are missing")
     with pytest.raises(SpecError) as refusal:
@@ -111,7 +111,7 @@ def test_two_hosts_that_are_one_engine_lose_no_member(away, other_world, finish)
     recover(finish)
     Host.objects.filter(name="world").update(address=other_world.socket)
     before = other_world.things()
-    sweep.look_at_hosts()
+    sweep.check_hosts()
     assert other_world.things() == before
 
 
@@ -120,7 +120,7 @@ def test_old_data_goes_with_its_days_and_waits_for_its_machine(away, finish):
     old = Cluster.objects.get().old_data
     long_ago = [row | {"since": "2020-01-01T00:00:00+00:00"} for row in old]
     Cluster.objects.update(old_data=long_ago)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert not Operation.objects.filter(kind="clean_up").exists()
     come_back(away)
     assert finish(Operation.objects.get(kind="clean_up")).state == "succeeded"
@@ -146,7 +146,7 @@ def test_a_recovery_that_fails_leaves_nothing_where_it_went(away, other_world, f
 def test_a_deleted_cluster_does_not_wait_for_a_machine_that_is_gone(
     away, finish, delete, monkeypatch
 ):
-    monkeypatch.setattr("clusters.engine.steps.volumes._AWAY_SECONDS", 0.0)
+    monkeypatch.setattr("clusters.engine.steps.volumes._HOST_WAIT_SECONDS", 0.0)
     recover(finish)
     assert finish(delete()).state == "succeeded"
 
@@ -157,7 +157,7 @@ def test_a_host_that_was_removed_from_the_panel_keeps_nobody_busy(away, finish, 
     old = Cluster.objects.get().old_data
     long_ago = [row | {"since": "2020-01-01T00:00:00+00:00"} for row in old[:1]]
     Cluster.objects.update(old_data=[*long_ago, *old[1:]])
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert finish(Operation.objects.get(kind="clean_up")).state == "succeeded"
     assert len(Cluster.objects.get().old_data) == 2
     assert finish(delete()).state == "succeeded"
@@ -177,7 +177,7 @@ def test_hosts_are_named_only_for_members_that_move(cluster, world, other):
     for name in ("etcd1", "etcd2"):
         world.remove(f"a-{name}")
         world.remove(f"a-{name}-data")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     with pytest.raises(SpecError) as refusal:
         actions.recover_cluster(ASKER, "a", confirm="a", hosts=("other",))
     (problem,) = refusal.value.problems
@@ -200,7 +200,7 @@ def spread(world, tmp_path, transactional_db, finish):
     request = ClusterRequest(name="a", hosts=HOSTS, network="overlay")
     assert finish(actions.create_cluster(ASKER, request)).state == "succeeded"
     write(world, "a", 5)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     return tmp_path
 
 
@@ -210,8 +210,8 @@ def lose_machines(world, doors, *names):
         world.remove(member)
         world.remove(f"{member}-data")
         (doors / name).unlink()
-    sweep.look_at_hosts()
-    sweep.look_at_clusters()
+    sweep.check_hosts()
+    sweep.check_clusters()
 
 
 def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
@@ -219,7 +219,7 @@ def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
     lose_machines(world, spread, "two", "three")
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.next_act.offer) == ("no_quorum", "hosts")
-    found = queries.recovery("a")
+    found = queries.preview_recovery("a")
     assert [member.goes_to for member in found.members] == ["", "one", "one"]
     assert found.away == ("two", "three")
     assert found.lone_host == "one"
@@ -236,7 +236,7 @@ def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
 
 def test_a_person_says_where_members_go(spread, world, finish):
     lose_machines(world, spread, "two", "three")
-    found = queries.recovery("a", ("four", "one"))
+    found = queries.preview_recovery("a", ("four", "one"))
     assert [member.goes_to for member in found.members] == ["", "four", "one"]
     with pytest.raises(SpecError) as refusal:
         actions.recover_cluster(ASKER, "a", confirm="a", hosts=("two", "nowhere"))

@@ -20,7 +20,7 @@ def status(member):
 
 def test_a_member_that_was_removed_comes_back_on_its_data(cluster, world, finish):
     world.remove("a-etcd2")
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     assert queries.cluster_page("a").verdict.state in {"degraded", "unknown"}
     progress = finish(Operation.objects.get(kind="repair"))
     assert progress.state == "succeeded"
@@ -36,7 +36,7 @@ def test_the_names_that_programs_know_come_back_with_it(create, finish, world, h
     assert {"store", "kv.example.test"} <= {*before}
     world.remove("a-etcd2")
     assert "kv.example.test" not in driver.names_on_network("a-net")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert finish(Operation.objects.get(kind="repair")).state == "succeeded"
     assert driver.names_on_network("a-net").keys() == before
 
@@ -46,7 +46,7 @@ def test_a_member_whose_data_is_gone_is_reported_and_never_started_empty(
 ):
     world.remove("a-etcd2")
     world.remove("a-etcd2-data")
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     assert status("etcd2") == "lost"
     assert not Operation.objects.filter(kind="repair").exists()
     page = queries.cluster_page("a")
@@ -62,7 +62,7 @@ def test_a_member_whose_data_is_gone_is_reported_and_never_started_empty(
 def test_a_member_whose_volume_was_emptied_is_not_started_on_it(cluster, world, finish):
     world.remove("a-etcd2")
     world.wipe("a-etcd2-data")
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     progress = finish(Operation.objects.get(kind="repair"))
     assert (progress.state, progress.code) == ("failed", "member_lost")
     starts = [c for c in world.calls() if c["verb"] == "start_instance"]
@@ -77,42 +77,42 @@ def test_the_last_member_is_started_and_says_why_it_does_not_serve(
     for member in ("a-etcd1", "a-etcd2"):
         world.remove(member)
         world.remove(f"{member}-data")
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     repair = finish(Operation.objects.get(kind="repair"))
     assert repair.state == "succeeded", (repair.code, repair.explanation)
     assert repair.explanation.startswith(
         "etcd3 is running, but cannot serve: too many other members lost their data."
     )
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     assert queries.cluster_page("a").next_act.offer == "recover"
 
 
 def test_a_container_that_stopped_is_left_to_its_engine_at_first_sight(
     cluster, world, monkeypatch
 ):
-    monkeypatch.setattr(sweep, "ENGINE_PATIENCE", timedelta(seconds=4))
+    monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(seconds=4))
     world.remove("a-etcd2")
-    assert sweep.look_at_clusters() == 0
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
+    assert sweep.check_clusters() == 0
     row = Observation.objects.filter(member__name="etcd2")
     row.update(since=Now() - timedelta(seconds=5))
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
 
 
 def test_data_that_is_put_back_brings_its_member_back(cluster, world, finish):
     world.remove("a-etcd2")
     world.remove("a-etcd2-data")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     labels = world.labels()["volumes"]["a-etcd1-data"]
     world.add_volume("a-etcd2-data", labels=labels)
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
 
 
 def test_a_cluster_is_looked_at_while_it_is_repaired(cluster, world):
     world.remove("a-etcd2")
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     world.remove("a-etcd3")
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     assert status("etcd3") == "unstarted"
     assert Operation.objects.filter(kind="repair").count() == 1
 
@@ -120,27 +120,27 @@ def test_a_cluster_is_looked_at_while_it_is_repaired(cluster, world):
 def test_hands_off_stops_all_but_watching(cluster, world):
     Cluster.objects.update(hands_off=True)
     world.remove("a-etcd2")
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     assert status("etcd2") == "unstarted"
 
 
 def test_repairs_that_do_not_help_are_not_tried_for_ever(cluster, world, finish):
     world.die_on_start("a-etcd2", ["no"], times=100)
     world.remove("a-etcd2")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert finish(Operation.objects.get(kind="repair")).state == "failed"
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 def test_quorum_is_judged_by_what_members_say(cluster, world):
     Cluster.objects.update(hands_off=True)
     world.remove("a-etcd1")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     verdict = queries.cluster_page("a").verdict
     assert verdict.state == "degraded"
     assert verdict.what == "2 of 3 members healthy; survives 0 more failures."
     world.remove("a-etcd2")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     verdict = queries.cluster_page("a").verdict
     assert verdict.state == "no_quorum"
     assert "0 of 3 members serving, 2 needed" in verdict.what
@@ -159,7 +159,7 @@ def named(create, finish):
 
 
 def repaired(finish):
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     progress = finish(Operation.objects.get(kind="repair"))
     assert progress.state == "succeeded", progress
     return [(step.kind, step.target) for step in progress.steps]
@@ -170,7 +170,7 @@ def test_a_name_server_that_was_removed_comes_back(world, finish):
     world.remove("a-dns")
     assert repaired(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
     assert "a-dns" in world.things()["instances"]
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 @pytest.mark.usefixtures("named")
@@ -179,17 +179,17 @@ def test_a_name_server_comes_back_from_the_image_of_an_earlier_panel(
 ):
     settings.PANEL_DNS_IMAGE = "coredns/coredns:99.0.0"
     world.keep_image(OLD_DNS_IMAGE)
-    assert sweep.look_at_clusters() == 0  # the one that runs stays as it is
+    assert sweep.check_clusters() == 0  # the one that runs stays as it is
     world.remove("a-dns")
     assert repaired(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 @pytest.mark.usefixtures("named")
 def test_a_name_server_that_stopped_is_started(world, finish):
     world.crash("a-dns")
     assert repaired(finish) == [("start_dns", "a-dns")]
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
 
 
 def test_a_member_with_a_fixed_address_comes_back_at_it(named, world, finish):
@@ -250,11 +250,11 @@ def test_hands_off_that_is_said_during_a_look_is_heeded(cluster, world, monkeypa
 
     def observe_slowly(row):
         seen = observe(row)
-        actions.set_hands_off(ASKER, "a", hands_off=True)
+        actions.set_repair_paused(ASKER, "a", hands_off=True)
         return seen
 
     monkeypatch.setattr(watch, "observe_cluster", observe_slowly)
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     assert not Operation.objects.filter(kind="repair").exists()
 
 
@@ -271,7 +271,7 @@ def test_a_cluster_that_is_deleted_during_a_look_keeps_no_other_from_it(
         return observe(row)
 
     monkeypatch.setattr(watch, "observe_cluster", observe_slowly)
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     assert Operation.objects.get(kind="repair").cluster_name == "b"
 
 
@@ -281,11 +281,11 @@ def test_an_engine_that_is_away_does_not_keep_others_from_being_looked_at(
     for name in ("a", "b"):
         finish(create(name, size=1))
     world.stop_engine()
-    assert sweep.look_at_clusters() == 0
+    assert sweep.check_clusters() == 0
     for name in ("a", "b"):
         (row,) = queries.cluster_page(name).members
         assert row.status == "unreachable"
     world.start_engine()
     world.remove("b-etcd1")
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     assert Operation.objects.get(kind="repair").cluster_name == "b"

@@ -6,7 +6,7 @@ from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.engine import sweep, watch
 from clusters.models import Cluster, Member, Observation, Operation
-from clusters.web.timeline import timeline
+from clusters.web.timeline import build_timeline
 from tests.engine.conftest import ASKER
 
 
@@ -36,7 +36,7 @@ def test_its_steps_are_shown_in_the_order_in_which_they_are_done(
     cluster, world, finish
 ):
     lose(world)
-    shown = timeline(finish(actions.replace_member(ASKER, "a", "etcd2")))
+    shown = build_timeline(finish(actions.replace_member(ASKER, "a", "etcd2")))
     members = next(phase for phase in shown.phases if phase.title == "Members")
     done = [line.step for line in members.steps]
     assert [step.seq for step in done] == sorted(step.seq for step in done)
@@ -139,7 +139,7 @@ def test_a_learner_that_was_left_is_promoted_by_the_panel(cluster, world, finish
     assert (done.state, done.code) == ("failed", "member_exited")
     member = Member.objects.get(cluster=cluster, name="etcd2")
     assert (member.role, bool(member.etcd_id)) == ("learner", True)
-    assert sweep.look_at_clusters() == 1
+    assert sweep.check_clusters() == 1
     repaired = finish(Operation.objects.get(kind="repair"))
     assert repaired.state == "succeeded", repaired
     watch.observe_cluster(cluster)

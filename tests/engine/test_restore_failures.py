@@ -97,7 +97,10 @@ def test_a_full_disk_does_not_stop_the_last_member(
     taken, world, finish, fail, monkeypatch, moment
 ):
     lose(world, "etcd1", "etcd2")
-    before, folder = instance(world, "etcd3"), type(wiring.shelf().folder)
+    before, folder = (
+        instance(world, "etcd3"),
+        type(wiring.get_snapshot_catalog().folder),
+    )
     fail(folder, "save", DISK_FULL, times=2)
     if moment == "before":
         monkeypatch.setattr(folder, "free", lambda _: 0)
@@ -160,7 +163,7 @@ def test_a_revision_above_the_planned_one_rolls_the_restore_back(
     """As when stopped members were adopted after a restore that has no record."""
     monkeypatch.setattr(restore_state, "MARGIN", 2)
     with monkeypatch.context() as patched:
-        patched.setattr(restoring, "highest_revision", lambda *_: 0)
+        patched.setattr(restoring, "find_highest_revision", lambda *_: 0)
         failed = restore(taken)
         done = finish(failed)
     assert (done.state, done.code) == ("failed", "revision_too_low")
@@ -174,7 +177,9 @@ def test_a_sound_majority_is_preferred_to_the_member_that_is_ahead(
     taken, succeed, fail, monkeypatch, fault
 ):
     if fault == "divergent":
-        monkeypatch.setattr(offline_snapshots, "odd_ones", lambda _: ("etcd1",))
+        monkeypatch.setattr(
+            offline_snapshots, "find_divergent_members", lambda _: ("etcd1",)
+        )
     else:
         fail(MemoryDriver, "rescued", DISK_FULL)
     succeed(restore(taken))

@@ -10,7 +10,7 @@ from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.steps.health import AwaitHealth
 from clusters.models import Cluster, Observation, Snapshot
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from clusters.queries.finding import find_snapshot
 from tests.engine.conftest import ASKER
 from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken, write
@@ -110,7 +110,7 @@ def test_members_killed_late_in_a_restore_are_started_again(
 def test_a_failed_restore_of_a_resized_cluster_rolls_back(
     taken, world, finish, succeed
 ):
-    succeed(actions.change_members(ASKER, "a", Wish(kind="resize", size=5)))
+    succeed(actions.change_members(ASKER, "a", ChangeRequest(kind="resize", size=5)))
     for name in MEMBERS:
         world.die_on_start(f"a-{name}", ["panic: no"], times=1)
     assert finish(restore(taken)).state == "failed"
@@ -127,7 +127,7 @@ def test_volumes_without_a_snapshot_are_saved_by_the_next_restore(
         patched.setattr(MemoryDriver, "rescued", refuse)
         succeed(restore(taken))
     assert Snapshot.objects.count() == 1
-    assert queries.earlier_data("a") is not None
+    assert queries.pre_restore_view("a") is not None
     succeed(restore(taken))
     succeed(restore(Snapshot.objects.get(revision=taken.revision + 3)))
     assert revision("a") == taken.revision + 3
@@ -135,14 +135,14 @@ def test_volumes_without_a_snapshot_are_saved_by_the_next_restore(
 
 def test_an_undo_of_another_restore_than_the_shown_one_is_refused(taken, succeed):
     succeed(restore(taken))
-    shown = queries.earlier_data("a").since.isoformat()
+    shown = queries.pre_restore_view("a").since.isoformat()
     succeed(restore(taken))
     with pytest.raises(ConflictError, match="restored again"):
         undo(shown=shown)
 
 
 def test_a_recovery_is_rejected_if_the_quorum_has_returned(cluster, world, finish):
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     Observation.objects.filter(member__isnull=False).update(facts={})
     before = world.things()
     done = finish(
@@ -174,7 +174,7 @@ def test_a_recovery_from_a_snapshot_does_not_bring_back_discarded_data(
     for member in spec.members:
         world.remove(spec.instance(member))
         world.remove(spec.volume(member))
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     succeed(actions.recover_cluster(ASKER, "a", confirm="a", accept=["from_snapshot"]))
     assert revision("a") == taken.revision
     left = queries.recovery_report("a").left
@@ -183,7 +183,7 @@ def test_a_recovery_from_a_snapshot_does_not_bring_back_discarded_data(
 
 def test_losing_authentication_and_exceeding_the_quota_need_consent(taken, world):
     world.set_users("a-etcd1", {"root": "secret"})
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     taken.manifest["size"] = 3 * 1024**3
     taken.save()
     with pytest.raises(SpecError) as refusal:
@@ -253,11 +253,11 @@ def test_a_recovery_skips_a_damaged_snapshot_and_asks_again(
     succeed(actions.take_snapshot(ASKER, "a"))
     newer = Snapshot.objects.exclude(pk=taken.pk).get()
     lose(world, *MEMBERS)
-    shown = queries.recovery("a").fingerprint
+    shown = queries.preview_recovery("a").fingerprint
     assert shown == str(newer.pk)
     (place / f"{newer.key}.db").write_bytes(bytes(newer.size))
-    assert finish(actions.prove_snapshot(ASKER, newer.pk)).state == "failed"
-    assert queries.recovery("a").snapshot.id == str(taken.pk)
+    assert finish(actions.verify_snapshot(ASKER, newer.pk)).state == "failed"
+    assert queries.preview_recovery("a").snapshot.id == str(taken.pk)
     with pytest.raises(ConflictError, match="has changed"):
         actions.recover_cluster(
             ASKER, "a", confirm="a", accept=["from_snapshot"], shown=shown

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters import actions
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.errors import ConflictError, SpecError
 from clusters.engine import sweep
 from clusters.models import Operation, Snapshot
@@ -66,7 +66,7 @@ def test_a_second_undo_waits_and_then_leads_forth_again(restore, world, finish):
 
 def test_an_undo_that_a_script_sends_twice_is_done_once(restore, finish):
     assert finish(restore()).state == "succeeded"
-    script = Asker(user=None, via=Via.REST, key="once")
+    script = Actor(user=None, via=Via.REST, key="once")
     first = undo(script)
     assert undo(script) == first
     assert finish(first).state == "succeeded"
@@ -76,7 +76,7 @@ def test_an_undo_that_a_script_sends_twice_is_done_once(restore, finish):
 def test_a_recovery_that_a_script_sends_twice_is_done_once(cluster, world, finish):
     write(world, "a", 2)
     lose(world, "etcd1", "etcd2")
-    script = Asker(user=None, via=Via.REST, key="once")
+    script = Actor(user=None, via=Via.REST, key="once")
 
     def recover(asker):
         return actions.recover_cluster(asker, "a", confirm="a")
@@ -93,7 +93,7 @@ def test_without_one_of_its_hosts_nothing_is_begun(restore, world, finish):
     """It would wait for that host for an hour."""
     assert finish(restore()).state == "succeeded"
     world.stop_engine()
-    sweep.look_at_hosts()
+    sweep.check_hosts()
     for ask in (restore, undo):
         with pytest.raises(SpecError) as refusal:
             ask()

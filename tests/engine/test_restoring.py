@@ -37,9 +37,9 @@ def write(world, name, times):
 
 def revision(name):
     """What its members hold now."""
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     spec = Cluster.objects.get(name=name).to_spec()
-    reports = probe_members(spec, wiring.tools_for(spec))
+    reports = probe_members(spec, wiring.build_backends(spec))
     assert all(said.serves for said in reports.values()), reports
     return reports["etcd1"].revision
 
@@ -49,7 +49,7 @@ def data_of(world):
 
 
 def test_a_trial_tells_how_good_a_snapshot_is(taken, finish, place):
-    done = finish(actions.prove_snapshot(ASKER, taken.pk))
+    done = finish(actions.verify_snapshot(ASKER, taken.pk))
     assert done.state == "succeeded", done
     taken.refresh_from_db()
     assert taken.proven_at is not None
@@ -64,7 +64,7 @@ def test_one_that_was_uploaded_is_tried_without_a_cluster(taken, world, finish):
     taken.cluster_name = "elsewhere"
     taken.save()
     before = world.things()
-    done = finish(actions.prove_snapshot(ASKER, taken.pk))
+    done = finish(actions.verify_snapshot(ASKER, taken.pk))
     assert (done.state, done.cluster) == ("succeeded", "elsewhere"), done
     assert Operation.objects.get(kind="prove").cluster is None
     taken.refresh_from_db()
@@ -74,11 +74,11 @@ def test_one_that_was_uploaded_is_tried_without_a_cluster(taken, world, finish):
 
 def test_a_snapshot_whose_data_was_altered_is_found(taken, world, finish, place):
     """Its checksum is right: only the members tell."""
-    wiring.shelf().folder.change(taken.key, proof={})
+    wiring.get_snapshot_catalog().folder.change(taken.key, proof={})
     manifest = next(place.rglob("*.json"))
     card = json.loads(manifest.read_text())
     manifest.write_text(json.dumps(card | {"hash_kv": card["hash_kv"] + 1}))
-    done = finish(actions.prove_snapshot(ASKER, taken.pk))
+    done = finish(actions.verify_snapshot(ASKER, taken.pk))
     assert (done.state, done.code) == ("failed", "snapshot_differs")
     assert (
         done.explanation
@@ -161,7 +161,7 @@ def test_the_snapshot_of_a_deleted_cluster_makes_a_new_one(
     with pytest.raises(NotFoundError):
         actions.restore_in_place(ASKER, taken.pk, confirm="a")
     with pytest.raises(NotFoundError):
-        actions.prove_snapshot(ASKER, taken.pk)
+        actions.verify_snapshot(ASKER, taken.pk)
     assert finish(actions.restore_as_new(ASKER, taken.pk, "a")).state == "succeeded"
     assert revision("a") == taken.revision
 
@@ -170,7 +170,7 @@ def lose(world, *members):
     for member in members:
         for thing in (f"a-{member}", f"a-{member}-data"):
             world.remove(thing)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
 
 
 @pytest.mark.parametrize("is_restarted", [False, True])
@@ -181,7 +181,7 @@ def test_the_last_of_three_gives_all_it_has(cluster, world, finish, is_restarted
     lose(world, "etcd1", "etcd2")
     if is_restarted:
         world.crash("a-etcd3")
-        sweep.look_at_clusters()
+        sweep.check_clusters()
         Operation.objects.filter(kind="repair").delete()
     assert queries.cluster_page("a").next_act.offer == "recover"
     done = finish(actions.recover_cluster(ASKER, "a", confirm="a"))

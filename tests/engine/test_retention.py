@@ -43,7 +43,7 @@ def keep_only_the_newest():
 
 
 def after_retention(cap=1 << 40):
-    shelf = wiring.shelf()
+    shelf = wiring.get_snapshot_catalog()
     shelf.max_bytes = cap
     shelf.maintain()
     rows = set(Snapshot.objects.all())
@@ -58,7 +58,7 @@ def warnings():
 def test_manual_snapshots_survive_the_next_ones(cluster, finish):
     keep_only_the_newest()
     Cluster.objects.update(created_at=timezone.now() - timedelta(hours=2))
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     finish(Operation.objects.get(kind="snapshot"))
     for _ in range(3):
         finish(actions.take_snapshot(ASKER, "a"))
@@ -75,7 +75,7 @@ def test_an_unknown_reason_counts_as_manual(stored, reason):
 
 
 def test_snapshots_of_one_second_and_revision_are_all_kept_in_order(db, home):
-    first, shelf = keep(home), wiring.shelf()
+    first, shelf = keep(home), wiring.get_snapshot_catalog()
     data = [shelf.folder.data(first.key).read_bytes()]
     for keys in (1, 2):
         shelf.save(manifest(keys=keys), data, lambda: None)
@@ -95,7 +95,7 @@ def test_a_drop_in_keys_is_remembered_after_the_empty_snapshot_is_gone(stored):
 def test_a_snapshot_in_use_is_deleted_by_nobody(stored, step):
     keep_only_the_newest()
     read, newest = stored(2), stored(0)
-    operation = actions.prove_snapshot(ASKER, read.pk)
+    operation = actions.verify_snapshot(ASKER, read.pk)
     taken = stored(500, "before_change", operation=f"{operation.pk}{step}")
     for row in (read, taken):
         with pytest.raises(ConflictError, match="uses this snapshot"):
@@ -134,10 +134,10 @@ def test_a_full_cap_blocks_no_restore_undo_or_recovery(
     assert finish(restore).state == "succeeded"
     after_retention(cap=0)
     assert finish(actions.undo_restore(ASKER, "a", confirm="a")).state == "succeeded"
-    actions.set_hands_off(ASKER, "a", hands_off=True)
+    actions.set_repair_paused(ASKER, "a", hands_off=True)
     for name in ("a-etcd1", "a-etcd2"):
         world.remove(name)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     recovery = actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"])
     assert finish(recovery).state == "succeeded"
     reasons = sorted(row.manifest["reason"] for row in after_retention(cap=0))
@@ -184,11 +184,11 @@ def test_a_manifest_alone_reveals_an_outdated_rule(stored, home, finish):
 def test_a_worker_with_another_folder_stops_and_says_so(stored, settings, home, finish):
     row = stored(0)
     settings.PANEL_HOME = home / "other"
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert warnings() == {"snapshot_folder_mismatch"}
     for done in (
         finish(actions.take_snapshot(ASKER, "a")),
-        finish(actions.prove_snapshot(ASKER, row.pk)),
+        finish(actions.verify_snapshot(ASKER, row.pk)),
     ):
         assert done.code == "snapshot_folder_mismatch"
         assert str(home / "other") in done.explanation
@@ -204,7 +204,7 @@ def test_an_empty_mount_point_is_used_only_once_adopted(stored, home, finish):
     stored(0)
     shutil.rmtree(home / "snapshots")
     (home / "snapshots").mkdir()
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert Snapshot.objects.get().is_here
     actions.adopt_snapshot_folder(ASKER)
     assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
@@ -218,7 +218,7 @@ def test_after_an_upgrade_the_folder_with_the_snapshots_is_marked(
     (home / "snapshots/FOLDER_ID").unlink()
     Installation.objects.update(snapshot_folder_id="", snapshot_folder_location="")
     settings.PANEL_HOME = home / "other"
-    assert not wiring.shelf().is_usable()
+    assert not wiring.get_snapshot_catalog().is_usable()
     settings.PANEL_HOME = home
     assert after_retention() == {row}
     assert (home / "snapshots/FOLDER_ID").exists()
@@ -244,7 +244,7 @@ def test_pages_show_reason_expiry_and_a_failed_test(
         assert "before a change" in page
         assert expires in page
     world.refuse("try_snapshot", code="restore_failed")
-    done = finish(actions.prove_snapshot(ASKER, row.pk))
+    done = finish(actions.verify_snapshot(ASKER, row.pk))
     page = admin_client.get("/clusters/a/").text
     assert f"The last test restore failed. {done.explanation}" in page
     assert "No snapshot has been verified" not in page
@@ -263,8 +263,8 @@ def test_unwritable_manifests_stop_no_cleanup_and_lose_no_protection(
     )
     actions.pin_snapshot(ASKER, pinned.pk, pinned=True)
     with monkeypatch.context() as full_disk:
-        full_disk.setattr(folder, "_write_card", no_space)
+        full_disk.setattr(folder, "_write_manifest", no_space)
         assert after_retention() == after_retention() == {pinned, good, newest}
     actions.pin_snapshot(ASKER, good.pk, pinned=False)  # rewrites its row
     assert after_retention() == {pinned, good, newest}
-    assert wiring.shelf().folder.manifest(pinned.key).pinned
+    assert wiring.get_snapshot_catalog().folder.manifest(pinned.key).pinned

@@ -6,7 +6,7 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError
 from clusters.engine import sweep, wiring
 from clusters.models import Cluster, Operation
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from clusters.queries.changes import member_change
 from clusters.snapshots import folder
 from tests.engine.conftest import ASKER
@@ -31,7 +31,7 @@ def cluster(form, settings, tmp_path):
 def request(kind):
     if kind == "delete":
         return actions.delete_cluster(ASKER, "a", confirm="a", snapshot=True)
-    wish = Wish(kind=kind, **WISHES[kind])
+    wish = ChangeRequest(kind=kind, **WISHES[kind])
     plan = member_change("a", wish)
     accept = [problem.code for problem in plan.problems]
     return actions.change_members(ASKER, "a", wish, accept=accept, confirm=plan.word)
@@ -41,14 +41,14 @@ def request(kind):
 def test_it_survives_cleanup_and_describes_the_cluster_as_it_was(
     kind, finish, monkeypatch
 ):
-    write = folder._write
+    write = folder._write_data
 
     def write_then_clean_up(*arguments):
         written = write(*arguments)
-        wiring.shelf().maintain()
+        wiring.get_snapshot_catalog().maintain()
         return written
 
-    monkeypatch.setattr(folder, "_write", write_then_clean_up)
+    monkeypatch.setattr(folder, "_write_data", write_then_clean_up)
     assert finish(request(kind)).state == "succeeded"
     ((row,), _) = queries.snapshot_list()
     assert row.reason == ("before_delete" if kind == "delete" else "before_change")
@@ -65,7 +65,7 @@ def test_a_failure_changes_nothing_until_it_is_skipped(kind, cluster, finish, se
     for done in (first, again):
         assert (done.state, done.code) == ("rejected", "snapshots_full")
         assert done.can_skip_snapshot
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert Cluster.objects.get().to_spec() == before
     assert queries.cluster_page("a").verdict.state == "healthy"
     skipped = actions.retry_operation(ASKER, again.id, snapshot=False)

@@ -27,7 +27,7 @@ def home(settings, tmp_path):
 def old(cluster, home):
     """A cluster that has served for a while, and has no snapshot yet."""
     Cluster.objects.update(created_at=timezone.now() - 2 * HOUR)
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     return Cluster.objects.get()
 
 
@@ -40,24 +40,24 @@ def own():
 
 
 def test_a_new_cluster_has_one_every_hour(cluster, home):
-    sweep.look_at_clusters()
-    assert scheduled.take_due() == 0
+    sweep.check_clusters()
+    assert scheduled.start_due_snapshots() == 0
     Cluster.objects.update(created_at=timezone.now() - HOUR)
-    assert scheduled.take_due() == 1
-    assert scheduled.take_due() == 0
+    assert scheduled.start_due_snapshots() == 1
+    assert scheduled.start_due_snapshots() == 0
 
 
 def test_it_is_taken_and_then_not_due(old, finish):
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     assert finish(own().get()).state == "succeeded"
-    assert scheduled.take_due() == 0
+    assert scheduled.start_due_snapshots() == 0
     Snapshot.objects.update(taken_at=timezone.now() - HOUR)
     own().update(created_at=timezone.now() - HOUR)
-    assert scheduled.take_due() == 1
+    assert scheduled.start_due_snapshots() == 1
 
 
 def test_a_person_comes_first(old, finish):
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     taken = own().get()
     delete = actions.delete_cluster(ASKER, "a", confirm="a")
     taken.refresh_from_db()
@@ -65,41 +65,41 @@ def test_a_person_comes_first(old, finish):
 
 
 def test_it_goes_on_while_repair_is_paused(old):
-    actions.set_hands_off(ASKER, "a", hands_off=True)
-    assert scheduled.take_due() == 1
+    actions.set_repair_paused(ASKER, "a", hands_off=True)
+    assert scheduled.start_due_snapshots() == 1
 
 
 def test_a_cluster_that_is_down_is_left_alone(old, world):
     for name in ("etcd1", "etcd2", "etcd3"):
         world.remove(f"a-{name}")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     Operation.objects.filter(state="queued").delete()
-    assert scheduled.take_due() == 0
+    assert scheduled.start_due_snapshots() == 0
 
 
 def test_what_went_well_is_no_history_and_a_failure_is_told_once(old, finish):
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     finish(own().get())
     own().update(finished_at=timezone.now() - HOUR)
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     assert not own().exists()
     for _ in range(3):
         Snapshot.objects.update(taken_at=timezone.now() - 5 * HOUR)
-        assert scheduled.take_due() == 1
+        assert scheduled.start_due_snapshots() == 1
         own().update(state="failed", created_at=timezone.now() - HOUR)
     assert own().count() == 1
     own().update(dismissed_at=timezone.now())
-    assert scheduled.take_due() == 0
+    assert scheduled.start_due_snapshots() == 0
 
 
 def test_it_is_nothing_that_has_to_be_watched(old):
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     assert queries.cluster_page("a").next_act is None
 
 
 def test_clusters_of_earlier_versions_have_no_schedule(old):
     SnapshotSchedule.objects.all().delete()
-    assert scheduled.take_due() == 0
+    assert scheduled.start_due_snapshots() == 0
     assert queries.snapshot_schedule("a").hours is None
 
 
@@ -107,7 +107,7 @@ def test_the_rule_thins_out_and_leaves_other_clusters_alone(old, home):
     for hours in range(60):
         keep(home, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
         keep(home, cluster_uuid="gone", taken_at=stamp(hours * HOUR))
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert queries.snapshot_total(cluster_uuid=str(old.pk)).count in range(24, 28)
     assert queries.snapshot_total(cluster_uuid="gone").count == 60
     assert len(list((home / "snapshots" / str(old.pk)).glob("*.db"))) < 28
@@ -124,14 +124,14 @@ def test_a_stricter_rule_says_first_what_goes(old, home):
     assert "3 snapshots" in str(problem.text)
     assert queries.snapshot_schedule("a").hourly == 24
     actions.change_schedule(ASKER, "a", change, accept=["snapshots_go"])
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert queries.snapshot_total().count == 2
 
 
 def test_the_oldest_go_when_there_is_no_room(old, home):
     for hours in range(5):
         keep(home, b"x" * 968, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
-    shelf = wiring.shelf()
+    shelf = wiring.get_snapshot_catalog()
     shelf.max_bytes = 3100
     shelf.maintain()
     assert queries.snapshot_total().size == 3000
@@ -146,9 +146,9 @@ def test_what_is_kept_for_good_leaves_no_room(old, home, settings, finish):
 
 
 def test_a_repair_does_not_wait_for_it(old, finish, world):
-    scheduled.take_due()
+    scheduled.start_due_snapshots()
     world.remove("a-etcd2")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert finish(own().get()).state == "cancelled"
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert finish(Operation.objects.get(kind="repair")).state == "succeeded"

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.engine import run, shutdown
-from clusters.models.step import OPEN, StepState
+from clusters.models.step import OPEN_STEP_STATES, StepState
 
 
 @pytest.fixture
@@ -11,8 +11,8 @@ def asked(monkeypatch):
     """Make it asked to end as soon as something holds."""
 
     def when(is_asked):
-        monkeypatch.setattr(shutdown, "_asks", [])
-        shutdown.ask(is_asked)
+        monkeypatch.setattr(shutdown, "_stop_checks", [])
+        shutdown.set_stop_check(is_asked)
 
     return when
 
@@ -20,12 +20,12 @@ def asked(monkeypatch):
 def test_what_runs_is_done_and_nothing_more_is_begun(create, finish, world, asked):
     operation = create()
     asked(lambda: any(verb == "create_network" for verb, _ in world.counts()))
-    assert run.advance(operation.pk)
+    assert run.advance_operation(operation.pk)
     operation.refresh_from_db()
     assert (operation.state, operation.owner) == ("running", "")
     states = set(operation.steps.values_list("state", flat=True))
     assert states == {StepState.SUCCEEDED, StepState.QUEUED}
-    assert run.advance(operation.pk) is False, "it takes nothing any more"
+    assert run.advance_operation(operation.pk) is False, "it takes nothing any more"
     asked(lambda: False)
     assert finish(operation).state == "succeeded"
     assert max(world.counts().values()) == 1
@@ -35,9 +35,9 @@ def test_what_runs_is_done_and_nothing_more_is_begun(create, finish, world, aske
 def test_a_wait_is_given_back_too(create, finish, world, asked):
     operation = create()
     world.form_after(60)
-    waits = operation.steps.filter(kind="await_health", state__in=OPEN)
+    waits = operation.steps.filter(kind="await_health", state__in=OPEN_STEP_STATES)
     asked(lambda: waits.filter(attempts=1).exists())
-    assert run.advance(operation.pk)
+    assert run.advance_operation(operation.pk)
     operation.refresh_from_db()
     assert (operation.state, operation.owner) == ("running", "")
     asked(lambda: False)

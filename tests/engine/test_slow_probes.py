@@ -8,11 +8,13 @@ from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.engine.steps.membership import LeaveCluster
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.conftest import ASKER
 
 REQUESTS = {
-    "compact": lambda: actions.change_members(ASKER, "a", Wish(kind="compact")),
+    "compact": lambda: actions.change_members(
+        ASKER, "a", ChangeRequest(kind="compact")
+    ),
     "snapshot": lambda: actions.take_snapshot(ASKER, "a"),
 }
 
@@ -35,7 +37,7 @@ def test_slow_members_are_asked_again(kind, finish, monkeypatch, settings, tmp_p
 
 @pytest.mark.usefixtures("cluster")
 def test_one_slow_member_does_not_stop_a_removal(finish, monkeypatch):
-    wish, probe = Wish(kind="remove", member="etcd3"), FakeConnection.probe
+    wish, probe = ChangeRequest(kind="remove", member="etcd3"), FakeConnection.probe
     operation = actions.change_members(
         ASKER, "a", wish, accept=["size_even"], confirm="etcd3"
     )

@@ -107,10 +107,10 @@ def test_files_that_come_and_go_by_hand_are_followed(take, place, tmp_path):
     before = Snapshot.objects.get()
     aside = tmp_path / "aside"
     place.rename(aside)
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert not Snapshot.objects.exists()
     aside.rename(place)
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert Snapshot.objects.get().pk == before.pk
 
 
@@ -119,7 +119,7 @@ def test_a_file_that_is_not_what_its_manifest_says_is_none(take, place):
     data = next(place.rglob("*.db"))
     data.write_bytes(data.read_bytes()[:-1])
     Snapshot.objects.all().delete()
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert not Snapshot.objects.exists()
 
 
@@ -127,14 +127,14 @@ def test_pinned_and_deleted_reach_the_folder(take, place):
     take()
     row = Snapshot.objects.get()
     actions.pin_snapshot(ASKER, row.pk, pinned=True)
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert json.loads(next(place.rglob("*.json")).read_text())["pinned"]
     Snapshot.objects.all().delete()
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert Snapshot.objects.get().pinned  # the folder is the truth
     actions.delete_snapshot(ASKER, row.pk)
     assert queries.snapshot_total().count == 0
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert files(place) == []
     assert not Snapshot.objects.exists()
 
@@ -142,7 +142,7 @@ def test_pinned_and_deleted_reach_the_folder(take, place):
 def test_snapshots_outlive_their_cluster(take, finish, delete, place):
     take()
     assert finish(delete()).state == "succeeded"
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     ((row,), _) = queries.snapshot_list()
     assert not row.is_there
 
@@ -161,7 +161,7 @@ def test_what_a_killed_worker_left_is_dropped_or_ended(place, take):
     card.rename(card.with_name(f"{card.name}.part"))
     (place / "gone").mkdir()
     (place / "gone" / "half.db.part").write_bytes(b"half")
-    wiring.shelf().maintain()
+    wiring.get_snapshot_catalog().maintain()
     assert files(place) == [str(p.relative_to(place)) for p in (data, card)]
     assert Snapshot.objects.count() == 1
 
@@ -170,11 +170,11 @@ def test_the_odd_one_out_is_named_until_it_is_replaced(take, world, finish):
     """It answers like the others, so only the comparison tells."""
     world.differ("a-etcd3")
     take()
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     page = queries.cluster_page("a")
     assert page.verdict.code == "differs"
     assert (page.next_act.offer, page.next_act.member) == ("replace", "etcd3")
     accept = ["member_not_lost"]
     finish(actions.replace_member(ASKER, "a", "etcd3", accept=accept))
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert queries.cluster_page("a").verdict.state == "healthy"

@@ -39,8 +39,8 @@ from clusters.models import (
     Operation,
     Store,
 )
-from clusters.models.operation import ACTIVE
-from clusters.queries import Wish
+from clusters.models.operation import ACTIVE_STATES
+from clusters.queries import ChangeRequest
 from tests.drivers.world import World
 from tests.engine import invariants
 from tests.engine.conftest import ASKER
@@ -68,7 +68,7 @@ VERBS = st.sampled_from(
 )
 NUMBER = st.integers(min_value=0, max_value=20)
 PAUSING = st.sampled_from(
-    [actions.pause_operation, actions.resume_operation, actions.take_member_back]
+    [actions.pause_operation, actions.resume_operation, actions.roll_back_member]
 )
 # No create passes more borders than that in one slice.
 BORDERS = st.integers(min_value=1, max_value=70)
@@ -100,8 +100,10 @@ def die_at(number):
         if left[0] == 0:
             os.kill(os.getpid(), 9)
 
-    failpoints.reach = reach
-    failpoints.reach_all = lambda steps, border: [reach(s.kind, border) for s in steps]
+    failpoints.trigger_failpoint = reach
+    failpoints.trigger_failpoints = lambda steps, border: [
+        reach(s.kind, border) for s in steps
+    ]
 
 
 class Panel(RuleBasedStateMachine):
@@ -189,18 +191,18 @@ class Panel(RuleBasedStateMachine):
     )
     def change(self, name, kind, number):
         member = "" if kind == "add" else f"etcd{number}"
-        self._change(name, Wish(kind=kind, member=member), member)
+        self._change(name, ChangeRequest(kind=kind, member=member), member)
 
     @rule(name=CLUSTERS, kind=st.sampled_from(["restart", "configure"]), left=NUMBER)
     def change_all(self, name, kind, left):
         """One after the other; whoever does not come back may be left to a person."""
         options = {"snapshot_count": 5000 + left} if kind == "configure" else {}
-        wish = Wish(kind=kind, options=options, pause_on_failure=left % 2 == 1)
+        wish = ChangeRequest(kind=kind, options=options, pause_on_failure=left % 2 == 1)
         self._change(name, wish)
 
     @rule(name=CLUSTERS, size=st.sampled_from([1, 3, 5]))
     def resize(self, name, size):
-        self._change(name, Wish(kind="resize", size=size))
+        self._change(name, ChangeRequest(kind="resize", size=size))
 
     def _change(self, name, wish, confirm=""):
         accept = ["size_even"]
@@ -219,7 +221,7 @@ class Panel(RuleBasedStateMachine):
 
     @rule(name=CLUSTERS, hands_off=st.booleans())
     def set_repair_paused(self, name, hands_off):
-        self._ask(lambda: actions.set_hands_off(ASKER, name, hands_off=hands_off))
+        self._ask(lambda: actions.set_repair_paused(ASKER, name, hands_off=hands_off))
 
     def _ask(self, act):
         try:
@@ -233,7 +235,7 @@ class Panel(RuleBasedStateMachine):
     def work(self, number):
         """A worker takes one operation and goes on with it for a slice."""
         if operation := self._waiting(number):
-            run.advance(operation.pk)
+            run.advance_operation(operation.pk)
 
     @rule(number=NUMBER, border=BORDERS)
     def die(self, number, border):
@@ -242,7 +244,7 @@ class Panel(RuleBasedStateMachine):
 
             def work():
                 die_at(border)
-                run.advance(operation.pk)
+                run.advance_operation(operation.pk)
 
             connections.close_all()  # SQLite's locks do not outlive a fork well
             status_of(in_a_child(work))
@@ -257,20 +259,22 @@ class Panel(RuleBasedStateMachine):
 
     @rule()
     def take_over(self):
-        sweep.take_over(run.advance)
+        sweep.enqueue_due_operations(run.advance_operation)
 
     @rule()
     def take_over_twice(self):
-        for outcome in at_once(2, lambda _: sweep.take_over(run.advance)):
+        for outcome in at_once(
+            2, lambda _: sweep.enqueue_due_operations(run.advance_operation)
+        ):
             assert isinstance(outcome, int), outcome
 
     @rule()
     def look(self):
-        sweep.look_at_clusters()
+        sweep.check_clusters()
 
     def _waiting(self, number):
         """One of those that wait; nobody waits for its time in a story."""
-        active = Operation.objects.filter(state__in=ACTIVE)
+        active = Operation.objects.filter(state__in=ACTIVE_STATES)
         active.update(next_run_at=Now())
         rows = list(active.order_by("created_at"))
         return rows[number % len(rows)] if rows else None
@@ -328,11 +332,13 @@ class Panel(RuleBasedStateMachine):
             if self._waiting(0):
                 for held in Operation.objects.exclude(paused_at=None):
                     actions.resume_operation(ASKER, held.pk)
-                sweep.take_over(run.advance)
-            elif not sweep.look_at_clusters():
+                sweep.enqueue_due_operations(run.advance_operation)
+            elif not sweep.check_clusters():
                 break
         else:
-            raise AssertionError(list(Operation.objects.filter(state__in=ACTIVE)))
+            raise AssertionError(
+                list(Operation.objects.filter(state__in=ACTIVE_STATES))
+            )
         self.invariants_hold()
         invariants.check_quiet(self.world)
 
@@ -359,13 +365,13 @@ PROFILE = settings(
 @pytest.fixture
 def impatient(monkeypatch):
     """What takes minutes elsewhere takes no time in a story."""
-    monkeypatch.setattr(slices, "LONGEST_SLICE", 1.0)
-    monkeypatch.setattr(limits, "STEP_LIMIT", timedelta(seconds=2))
+    monkeypatch.setattr(slices, "MAX_SLICE_SECONDS", 1.0)
+    monkeypatch.setattr(limits, "DEFAULT_STEP_TIMEOUT", timedelta(seconds=2))
     soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=2)}
-    monkeypatch.setattr(limits, "STEP_LIMITS", soon)
-    monkeypatch.setattr(sweep, "RING_AGAIN", timedelta(0))
-    monkeypatch.setattr(sweep, "REPAIR_PAUSE", timedelta(0))
-    monkeypatch.setattr(sweep, "ENGINE_PATIENCE", timedelta(0))
+    monkeypatch.setattr(limits, "STEP_TIMEOUTS", soon)
+    monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(0))
+    monkeypatch.setattr(sweep, "REPAIR_COOLDOWN", timedelta(0))
+    monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
 
 
 @pytest.mark.django_db(transaction=True)

@@ -7,8 +7,8 @@ from clusters import actions, queries
 from clusters.engine import watch
 from clusters.management.next_step import COMMANDS, next_step_lines
 from clusters.models import Snapshot
-from clusters.queries.next_acts import NextAct
-from clusters.web.timeline import timeline
+from clusters.queries.next_acts import RecommendedActionView
+from clusters.web.timeline import build_timeline
 from tests.engine.conftest import ASKER
 
 
@@ -55,7 +55,9 @@ def test_a_full_database_names_the_command_of_the_panel(cluster, world):
 
 @pytest.mark.parametrize("offer", COMMANDS)
 def test_each_advised_command_parses(offer):
-    act = NextAct(offer=offer, words="", member="etcd1", operation="0" * 32, quota=1)
+    act = RecommendedActionView(
+        offer=offer, words="", member="etcd1", operation="0" * 32, quota=1
+    )
     name, *arguments = COMMANDS[offer].format(name="a", act=act).split()
     command = load_command_class("clusters", name.replace("-", "_"))
     assert command.create_parser("etcdpanel", name).parse_known_args(arguments)[1] == []
@@ -77,7 +79,7 @@ def test_final_steps_are_listed_last(cluster, finish):
     finish(actions.take_snapshot(ASKER, "a"))
     snapshot = Snapshot.objects.get().pk
     done = finish(actions.restore_in_place(ASKER, snapshot, confirm="a"))
-    titles = [phase.title for phase in timeline(done).phases]
+    titles = [phase.title for phase in build_timeline(done).phases]
     assert "Members" in titles
     assert titles[-1] == "Final steps"
 

@@ -22,18 +22,18 @@ V3 = {"bootstrap": "discovery_v3", "version": "3.7.4"}
 @pytest.fixture
 def impatient(monkeypatch):
     """Whoever asks for a token waits for a moment only: no worker hears a bell here."""
-    monkeypatch.setattr("clusters.actions.discovery_tokens.LONGEST_WAIT", 0.05)
+    monkeypatch.setattr("clusters.actions.discovery_tokens.MAX_WAIT_SECONDS", 0.05)
 
 
 @pytest.fixture
 def served(monkeypatch):
     """The bell of a token is a worker that is there at once."""
-    ring = "clusters.actions.discovery_tokens.ring_token"
-    monkeypatch.setattr(ring, token_writing.settle)
+    ring = "clusters.actions.discovery_tokens.enqueue_token_request"
+    monkeypatch.setattr(ring, token_writing.process_token)
 
 
 def look(name="meet"):
-    watch_stores.look_at_all()
+    watch_stores.observe_stores()
     return queries.store_page(name)
 
 
@@ -72,7 +72,7 @@ def test_one_store_that_can_not_be_read_does_not_hide_the_others(store, settings
     sealed = Store(name="far", protocol="v3", member_url="http://s.test:2379")
     sealed.seal_access(StoreAccess(user="u", password="p")).save()
     settings.SECRET_KEY = "another key, long enough to be one" * 2
-    watch_stores.look_at_all()
+    watch_stores.observe_stores()
     assert look("far").code == "secret_key_lost"
     assert look("meet").usable
 
@@ -84,7 +84,7 @@ def test_a_cluster_is_watched_and_deleted_although_its_stores_key_is_lost(
     assert finish(create(**V3)).state == "succeeded"
     store.seal_access(StoreAccess(user="u", password="p")).save()
     settings.SECRET_KEY = "another key, long enough to be one" * 2
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     assert queries.cluster_page("a").verdict.state == "healthy"
     assert finish(delete("a")).state == "succeeded"
 
@@ -105,7 +105,7 @@ def test_a_lost_key_stops_a_create_before_anything_is_touched(
 
 def test_a_store_that_is_gone_is_not_looked_at(store):
     store.cluster.delete()
-    watch_stores.look_at(store.pk)
+    watch_stores.observe_store(store.pk)
     assert not Store.objects.exists()
 
 
@@ -132,7 +132,7 @@ def test_a_token_that_nobody_writes_in_time_is_not_ready_and_never_written(world
         actions.new_token(ASKER, size=3)
     assert error.value.code == "token_not_ready"
     row = DiscoveryToken.objects.get()
-    token_writing.settle(row.pk)
+    token_writing.process_token(row.pk)
     row.refresh_from_db()
     assert (row.state, row.address) == ("refused", "")
 
@@ -166,7 +166,7 @@ def test_the_key_of_a_token_that_was_given_up_just_then_goes_again(
         mode=f"discovery_{protocol}", store=store, size=3, state="asked"
     )
     written_while(state="refused")
-    token_writing.settle(row.pk)
+    token_writing.process_token(row.pk)
     row.refresh_from_db()
     assert (row.state, row.address) == ("refused", "")
     assert key_in_store(store, row) is None
@@ -178,25 +178,25 @@ def test_a_key_that_another_worker_wrote_in_time_stays(store, written_while, sta
         mode="discovery_v2", store=store, size=3, state="asked"
     )
     written_while(state=state, address="http://s.test/the-same")
-    token_writing.settle(row.pk)
+    token_writing.process_token(row.pk)
     row.refresh_from_db()
     assert (row.state, row.address) == (state, "http://s.test/the-same")
     assert key_in_store(store, row).size == "3"
 
 
 def test_the_sweep_writes_a_token_whose_bell_was_lost(store, monkeypatch):
-    monkeypatch.setattr(sweep, "RING_AGAIN", timedelta(minutes=5))
+    monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(minutes=5))
     row = DiscoveryToken.objects.create(
         mode="discovery_v2", store=store, place="meet", size=3, state="asked"
     )
-    assert sweep.waiting_tokens() == ()
+    assert sweep.get_pending_tokens() == ()
     old = timezone.now() - timedelta(minutes=10)
     DiscoveryToken.objects.update(created_at=old)
-    assert sweep.waiting_tokens() == (row.pk,)
+    assert sweep.get_pending_tokens() == (row.pk,)
     actions.reconcile_once(lambda: False)
     row.refresh_from_db()
     assert (row.state, row.address != "") == ("fresh", True)
-    assert sweep.waiting_tokens() == ()
+    assert sweep.get_pending_tokens() == ()
 
 
 @pytest.mark.usefixtures("store", "served")
@@ -213,7 +213,7 @@ def test_a_store_that_does_not_answer_refuses_with_its_reason(world):
 def test_a_token_that_is_written_twice_is_one_token(world):
     token = actions.new_token(ASKER, size=3)
     DiscoveryToken.objects.update(state="asked")
-    token_writing.settle(token.pk)
+    token_writing.process_token(token.pk)
     again = DiscoveryToken.objects.get()
     assert (again.address, again.state) == (token.address, "fresh")
 

@@ -6,7 +6,7 @@ from clusters import actions, queries
 from clusters.engine import watch
 from clusters.engine.steps import releases
 from clusters.models import Cluster, Operation
-from clusters.queries import Wish
+from clusters.queries import ChangeRequest
 from tests.engine.changing import is_well, refused
 from tests.engine.conftest import ASKER
 
@@ -94,18 +94,18 @@ def test_nothing_goes_back_once_all_members_work_as_the_new_release(
 ):
     """The last one serves, and only then does somebody cancel."""
     begin()
-    wish = Wish(kind="upgrade", version=NEW)
+    wish = ChangeRequest(kind="upgrade", version=NEW)
     operation = actions.change_members(ASKER, "a", wish)
-    judge = releases.KeepVersion.evaluate
+    judge = releases.CommitVersion.evaluate
 
     def cancelled_first(self, job, seen):
         row = Operation.objects.get(pk=operation.pk)
         if row.cancel_requested_at is None:
             actions.cancel_operation(ASKER, operation.pk)
-            return releases._later(releases.say("not yet"))
+            return releases._not_yet(releases.say("not yet"))
         return judge(self, job, seen)
 
-    monkeypatch.setattr(releases.KeepVersion, "evaluate", cancelled_first)
+    monkeypatch.setattr(releases.CommitVersion, "evaluate", cancelled_first)
     done = finish(operation)
     watch.observe_cluster(Cluster.objects.get())
     assert done.state == "cancelled"
@@ -143,7 +143,7 @@ def test_what_is_refused(begin, now, asked, code, words):
     kind, goal = asked.split()
     begin(now)
     assert refused(kind, version=goal) == [code]
-    found = queries.member_change("a", Wish(kind=kind, version=goal))
+    found = queries.member_change("a", ChangeRequest(kind=kind, version=goal))
     assert words in str(found.problems[0].text)
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.etcd.blobs import blob_of
+from clusters.etcd.blobs import extract_blob
 from clusters.etcd.compat import etcdrpc
 
 
@@ -15,10 +15,10 @@ def test_the_data_is_that_of_the_stub(blob, remaining):
         header=header, remaining_bytes=remaining, blob=blob
     ).SerializeToString()
     later = b"\x22\x053.7.0"  # a field that the stub does not know
-    assert blob_of(said) == blob_of(said + later) == blob
+    assert extract_blob(said) == extract_blob(said + later) == blob
 
 
 @pytest.mark.parametrize("message", [b"\x1a\x05abc", b"\x1a", b"\x1d1234", b"\xff\xff"])
 def test_what_is_none_is_refused(message):
     with pytest.raises(BackendError):
-        blob_of(message)
+        extract_blob(message)

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from clusters.etcd.certificates import system_roots, whoever_answers
+from clusters.etcd.certificates import fetch_server_identity, system_roots
 from tests.meeting.certificates import make_certificates
 from tests.ports import free_port
 
@@ -49,7 +49,7 @@ def greet(context, connection):
 def test_a_certificate_is_taken_with_a_name_that_stands_in_it(tmp_path, host):
     made = make_certificates(tmp_path, host)
     with server(made) as port:
-        text, name = whoever_answers("127.0.0.1", port, 60.0)
+        text, name = fetch_server_identity("127.0.0.1", port, 60.0)
     assert text.split() == made.cert("server").read_text().split()
     assert name == host
 
@@ -58,7 +58,7 @@ def test_what_speaks_no_tls_is_an_error_of_the_system():
     with socket.create_server(("127.0.0.1", free_port())) as listener:
         port = listener.getsockname()[1]
         with pytest.raises(OSError, match="timed out"):
-            whoever_answers("127.0.0.1", port, 0.2)
+            fetch_server_identity("127.0.0.1", port, 0.2)
 
 
 def test_the_roots_are_those_that_the_machine_names(tmp_path, monkeypatch):

@@ -18,10 +18,10 @@ import psutil
 import pytest
 
 from clusters.core.spec import Role
-from clusters.etcd.client import alarms_in, probe
+from clusters.etcd.client import parse_alarms, probe
 from clusters.etcd.compat import etcdrpc, grpc, open_client
-from clusters.etcd.http import get
-from clusters.etcd.open_doors import ask_peer_port
+from clusters.etcd.http import http_get
+from clusters.etcd.open_doors import query_peer_port
 from tests.drivers.place import until
 from tests.freezing import freeze
 from tests.meeting.certificates import make_certificates
@@ -279,7 +279,7 @@ def test_a_member_that_wants_a_login_tells_how_it_is_all_the_same(site_with, lin
     assert report.member_id == report.leader_id == before.member_id
     assert report.version == site.spec.version
     assert report.db_size >= before.db_size > 0
-    cluster, members = ask_peer_port(site.spec.peer_endpoint(member), PATIENCE)
+    cluster, members = query_peer_port(site.spec.peer_endpoint(member), PATIENCE)
     assert (cluster, members) == (before.cluster_id, before.members)
 
 
@@ -317,7 +317,7 @@ def test_members_that_want_a_login_still_serve_when_several_are_full(site_with):
     ],
 )
 def test_alarms_are_read_as_each_line_of_etcd_writes_them(said, alarms, corrupt):
-    assert alarms_in([said, said]) == (alarms, corrupt)
+    assert parse_alarms([said, said]) == (alarms, corrupt)
 
 
 def test_who_speaks_tls_at_the_port_is_named(tmp_path):
@@ -349,7 +349,7 @@ def test_an_answer_that_drips_costs_its_time_and_no_more():
         threading.Thread(target=drip, daemon=True).start()
         before = monotonic()
         with pytest.raises(TimeoutError):
-            get(f"127.0.0.1:{server.getsockname()[1]}", "/health", 0.4)
+            http_get(f"127.0.0.1:{server.getsockname()[1]}", "/health", 0.4)
         assert monotonic() - before < 2.0
 
 
@@ -390,7 +390,7 @@ import os, sys
 import django
 django.setup()
 import clusters.tasks
-from clusters.etcd.client import alarms_in, probe
+from clusters.etcd.client import parse_alarms, probe
 assert "grpc" not in sys.modules
 for _ in range(5):
     child = os.fork()

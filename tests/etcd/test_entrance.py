@@ -8,7 +8,7 @@ from time import monotonic
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.writes import NOSPACE, Alarm
 from clusters.etcd import entrance
 from clusters.etcd.client import probe
@@ -16,15 +16,15 @@ from clusters.etcd.compat import etcdrpc, open_client
 from clusters.etcd.entrance import try_login
 from clusters.etcd.maintenance import EtcdMaintenance
 from clusters.etcd.membership import EtcdMembership
-from clusters.etcd.snapshots import EtcdSnapshots, takes_writes
+from clusters.etcd.snapshots import EtcdSnapshots, accepts_writes
 from tests.drivers.place import until
 from tests.etcd.test_client import PATIENCE, turn_login_on
 from tests.etcd.test_snapshots import put
 
 pytestmark = pytest.mark.sampled(rows=())
 
-ROOT = Login(user="root", password="x")
-WRONG = Login(user="root", password="y")
+ROOT = EtcdLogin(user="root", password="x")
+WRONG = EtcdLogin(user="root", password="y")
 LINES = ["3.4", "3.5", "3.6", "3.7"]
 
 
@@ -58,7 +58,7 @@ def test_whatever_the_panel_asks_is_answered(site_with, line):
     assert calls.keys(said.revision) == 1
     *pieces, trailer = calls.copy(lambda: False)
     assert hashlib.sha256(b"".join(pieces)).digest() == trailer
-    assert takes_writes(endpoint, ROOT)
+    assert accepts_writes(endpoint, ROOT)
 
     listed = EtcdMembership(endpoint, ROOT)
     assert len(listed.listed()) == 1
@@ -86,7 +86,7 @@ def test_a_wrong_password_is_named_and_makes_no_member_ill(site_with, line):
         lambda: EtcdSnapshots(endpoint, WRONG).hashed(0),
         lambda: list(EtcdSnapshots(endpoint, WRONG).copy(lambda: False)),
         lambda: (
-            takes_writes(endpoint, WRONG) and EtcdSnapshots(endpoint, WRONG).keys(0)
+            accepts_writes(endpoint, WRONG) and EtcdSnapshots(endpoint, WRONG).keys(0)
         ),
         lambda: EtcdMaintenance(endpoint, WRONG).defragment(),
         lambda: EtcdMembership(endpoint, WRONG).add_learner("http://127.0.0.1:9"),
@@ -144,7 +144,7 @@ def test_a_token_from_before_a_restore_costs_no_answer(site_with, line, monkeypa
     said = probe(endpoint, 4.0, ROOT)
     assert (said.serves, said.is_authenticated) == (True, True)
 
-    monkeypatch.setattr(entrance, "_ANSWER_SECONDS", 0.5)
+    monkeypatch.setattr(entrance, "_CACHED_TOKEN_READ_SECONDS", 0.5)
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
     began = monotonic()
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1

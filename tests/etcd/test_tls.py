@@ -11,7 +11,7 @@ import pytest
 
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.access import Credentials, Endpoint, MemberAccess, Trust
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.etcd.compat import etcdrpc, open_client
 from clusters.etcd.connection import EtcdConnection
 from clusters.snapshots.reading import read_contents
@@ -21,7 +21,7 @@ from tests.meeting.certificates import make_certificates
 from tests.ports import free_ports
 
 NAME = "Member_1"  # not a DNS label, as in clusters that the panel did not create
-ROOT = Login(user="root", password="secret")
+ROOT = EtcdLogin(user="root", password="secret")
 TIMEOUT = 20.0
 
 

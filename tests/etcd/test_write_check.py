@@ -9,7 +9,7 @@ from clusters.core.etcd.access import Credentials
 from clusters.core.outcome import Done, NotYet
 from clusters.core.plan.writes import verify_writes
 from clusters.core.writes import CORRUPT, NOSPACE, Alarm
-from clusters.engine.execute import execute
+from clusters.engine.execute import execute_step
 from clusters.engine.job import Job
 from clusters.etcd.client import probe
 from clusters.etcd.compat import etcdrpc, open_client
@@ -51,7 +51,9 @@ def verify(site, login=None):
         stop=lambda: False,
         progress=lambda _numbers: None,
     )
-    return until(lambda: execute(job), lambda outcome: not isinstance(outcome, NotYet))
+    return until(
+        lambda: execute_step(job), lambda outcome: not isinstance(outcome, NotYet)
+    )
 
 
 def test_only_obsolete_alarms_are_disarmed(site_with, line):

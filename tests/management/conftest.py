@@ -68,9 +68,9 @@ def working(begin):
         begin.wait()
         while not stop.wait(0.02):
             for pk in list(Operation.claimable().values_list("pk", flat=True)):
-                run.advance(pk)
+                run.advance_operation(pk)
             for pk in DiscoveryToken.objects.filter(state="asked").values_list("pk"):
-                token_writing.settle(*pk)
+                token_writing.process_token(*pk)
         connection.close()
 
     thread = Thread(target=work)
@@ -86,7 +86,7 @@ def working(begin):
 @pytest.fixture
 def worker(host, monkeypatch):  # noqa: F811 (the fixture)
     """Goes on with whatever waits, in a thread, until the test is over."""
-    monkeypatch.setattr(discovery_tokens, "LONGEST_WAIT", 60.0)
+    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
     begin = Event()
     begin.set()
     with working(begin):
@@ -96,12 +96,12 @@ def worker(host, monkeypatch):  # noqa: F811 (the fixture)
 @pytest.fixture
 def late_worker(host, monkeypatch):  # noqa: F811 (the fixture)
     """Takes nothing before whoever follows an operation was shown that it waits."""
-    notice, begin = following.Silence.notice, Event()
+    notice, begin = following.StallDetector.notice, Event()
 
     def shown(silence, progress):
         begin.set()
         return notice(silence, progress)
 
-    monkeypatch.setattr(following.Silence, "notice", shown)
+    monkeypatch.setattr(following.StallDetector, "notice", shown)
     with working(begin):
         yield

@@ -29,10 +29,10 @@ def render(page):
     commands, _, tail = rest.partition("\n## Old names\n")
     notes = dict(re.findall(rf"(?ms)^### (\S+)\n.*?{END}\n(.*?)(?=^##|\Z)", commands))
     common = re.findall(r"(?m)^\| `(--[a-z-]+|[A-Z]+)", head)
-    own = dict(overview.own_commands())
+    own = dict(overview.iter_panel_commands())
     subjects = {
         subject: listed
-        for subject, names in overview.by_subject().items()
+        for subject, names in overview.group_by_subject().items()
         if (listed := [name for name in names if name in own])
     }
     parts = [head.rstrip(), "## Commands", _generated(_index(subjects))]

@@ -13,7 +13,7 @@ from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
 from clusters.management import first_look, following, waiting
 from clusters.management.asking import _language
-from clusters.management.requests import request_from
+from clusters.management.requests import parse_cluster_request
 from clusters.models import Cluster, Host, Member, Operation
 from tests import builders
 from tests.management.conftest import Terminal
@@ -87,7 +87,7 @@ def test_every_argument_of_discovery_reaches_the_request():
     given = command.create_parser("manage.py", "create_cluster").parse_args(
         words.split()
     )
-    request = request_from(given)
+    request = parse_cluster_request(given)
     assert request.extra_members == 2
     assert request.discovery == DiscoveryRequest(
         store="meet",
@@ -313,8 +313,8 @@ def test_when_time_is_up_it_goes_on_and_says_how_to_look(create):
     ],
 )
 def test_silence_is_told_once(create, monkeypatch, state, words):
-    monkeypatch.setattr(following, "UNTAKEN_SECONDS", 0.1)
-    monkeypatch.setattr(following, "SILENT_SECONDS", 0.1)
+    monkeypatch.setattr(following, "QUEUED_WARNING_SECONDS", 0.1)
+    monkeypatch.setattr(following, "STALL_WARNING_SECONDS", 0.1)
     start = actions.create_cluster
 
     def started(*args):
@@ -328,7 +328,7 @@ def test_silence_is_told_once(create, monkeypatch, state, words):
 
 
 def test_a_worker_that_comes_late_is_no_longer_missed(create, monkeypatch, worker):
-    monkeypatch.setattr(following, "UNTAKEN_SECONDS", 120)
+    monkeypatch.setattr(following, "QUEUED_WARNING_SECONDS", 120)
     assert "No worker" not in create("--wait").out
 
 
@@ -336,7 +336,7 @@ def test_ctrl_c_ends_the_waiting_and_not_the_operation(create, monkeypatch):
     def interrupted(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(waiting, "follow", interrupted)
+    monkeypatch.setattr(waiting, "follow_operation", interrupted)
     done = create("--wait")
     assert done.code == 130
     assert "The operation continues." in done.err
@@ -404,7 +404,7 @@ def test_it_waits_until_a_panel_that_just_started_has_checked_its_hosts(
 
 
 def test_without_a_usable_host_each_is_named_with_its_reason(manage, db, monkeypatch):
-    monkeypatch.setattr(first_look, "LONGEST_SECONDS", 0.0)
+    monkeypatch.setattr(first_look, "TIMEOUT_SECONDS", 0.0)
     builders.host_row("new", looked_at=False)
     reason = {"reason": say("No engine answers."), "cure": say("Start Docker.")}
     builders.host_row("far", usable=False, versions=(), **reason)

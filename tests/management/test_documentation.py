@@ -7,7 +7,7 @@ import pytest
 from django.core.management import get_commands, load_command_class
 
 from clusters.core.old_names import OLD_COMMANDS
-from clusters.management.asking import Exit
+from clusters.management.asking import ExitCode
 from tests.management import reference
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "command-line.md"
@@ -140,7 +140,7 @@ def test_regenerating_restores_the_help_and_keeps_the_notes():
 
 def test_every_exit_code_is_explained():
     text = chapter("Exit codes")
-    for code in Exit:
+    for code in ExitCode:
         assert f"| {code.value} |" in text
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.text import say
-from clusters.management.tables import width
+from clusters.management.tables import display_width
 from clusters.models import Operation
 from tests import builders
 from tests.management.conftest import Terminal
@@ -89,7 +89,7 @@ def test_more_clusters_than_a_page_are_all_there(manage, db, monkeypatch):
 def test_at_a_terminal_each_line_fits(manage, three, monkeypatch):
     monkeypatch.setenv("COLUMNS", "40")
     lines = manage("list_clusters", on=Terminal).out.splitlines()
-    assert max(map(width, lines)) <= 40
+    assert max(map(display_width, lines)) <= 40
     assert lines[1].endswith("…")
     assert len(lines) == 4
 

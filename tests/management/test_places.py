@@ -8,7 +8,7 @@ from clusters.models import Place
 
 @pytest.fixture(autouse=True)
 def _nobody_goes_there(monkeypatch):
-    monkeypatch.setattr(places, "LONGEST_SECONDS", 0.0)
+    monkeypatch.setattr(places, "SYNC_TIMEOUT_SECONDS", 0.0)
 
 
 def test_one_is_added_listed_and_removed(manage, db, tmp_path):

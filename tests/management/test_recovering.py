@@ -16,8 +16,8 @@ def away(create, worker, manage, world, settings, tmp_path):
     with World(tmp_path / "w") as other:
         Host.objects.create(name="other", kind="memory", address=other.socket)
         world.stop_engine()
-        sweep.look_at_hosts()
-        sweep.look_at_clusters()
+        sweep.check_hosts()
+        sweep.check_clusters()
         yield
 
 

@@ -37,7 +37,7 @@ def test_one_that_serves_is_refused_with_the_code_that_accepts_it(manage, cluste
 def test_at_a_terminal_it_asks(manage, cluster, monkeypatch):
     builders.observed(cluster)
     monkeypatch.setattr(sys, "stdin", Terminal("y\n"))
-    monkeypatch.setattr("clusters.management.consent.may_ask", lambda _: True)
+    monkeypatch.setattr("clusters.management.consent.is_interactive", lambda _: True)
     done = manage("replace_member", "a", "etcd1")
     assert "Replace it anyway? [y/N] " in done.out
     assert Operation.objects.get().request["accept"] == ["member_not_lost"]

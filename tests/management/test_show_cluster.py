@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.text import say
-from clusters.management.tables import cut, table, width
+from clusters.management.tables import display_width, format_table, truncate
 from clusters.models import Cluster, Observation
 
 
@@ -65,10 +65,10 @@ def test_an_unknown_name_is_bad_input(manage):
 
 
 def test_wide_letters_take_two_columns():
-    lines = table([("名称", "x"), ("a", "y")])
+    lines = format_table([("名称", "x"), ("a", "y")])
     assert lines == ["名称  x", "a     y"]
-    assert width("é") == 1
-    assert cut("名称", 3) == "名"
+    assert display_width("é") == 1
+    assert truncate("名称", 3) == "名"
 
 
 def test_what_mends_it_stands_below_the_verdict(manage, running):

@@ -210,7 +210,7 @@ def test_members_elsewhere_name_the_host_as_they_reach_it(manage, meet, worker):
 
 
 def test_without_a_worker_a_token_is_a_failure_not_bad_input(manage, meet, monkeypatch):
-    monkeypatch.setattr(discovery_tokens, "LONGEST_WAIT", 0.0)
+    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
     meet()
     done = manage("new_token")
     assert (done.code, done.out) == (1, "")

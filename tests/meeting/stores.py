@@ -19,7 +19,7 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 from clusters.core.meeting import (
-    OPEN_ACCESS,
+    ANONYMOUS_ACCESS,
     REGISTRY,
     V2_KEYS,
     StoreAccess,
@@ -49,7 +49,7 @@ class Store(Server):
     member_url: str
     client_port: int
     folder: Path
-    access: StoreAccess = OPEN_ACCESS
+    access: StoreAccess = ANONYMOUS_ACCESS
     certificates: Certificates | None = None
     root_password: str = field(default="", repr=False)
 

@@ -14,13 +14,13 @@ from clusters.models import (
     PortLease,
     StepRecord,
 )
-from clusters.models.operation import ACTIVE, State
+from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import cluster_row, host_row, operation_row
 from tests.racing import at_once
 
 pytestmark = pytest.mark.django_db
 BAD_NAMES = ["", "A", "1a", "-a", "a-", "a_b", "a.b", "a\n", "a\nb", "é"]
-OVER = sorted(set(State.values) - set(ACTIVE))
+OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
 def refused(write):
@@ -110,8 +110,8 @@ def test_a_host_with_members_stays(docker):
 # Operations
 
 
-@pytest.mark.parametrize("first", ACTIVE)
-@pytest.mark.parametrize("second", ACTIVE)
+@pytest.mark.parametrize("first", ACTIVE_STATES)
+@pytest.mark.parametrize("second", ACTIVE_STATES)
 def test_a_cluster_has_one_active_operation(first, second):
     operation_row(state=first)
     refused(lambda: operation_row(kind="delete", state=second))

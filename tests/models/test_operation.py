@@ -6,14 +6,14 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.models import Operation
-from clusters.models.operation import ACTIVE, Kind, State
+from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
 from tests.builders import cluster_row, operation_row
 from tests.racing import at_once
 
 pytestmark = pytest.mark.django_db
 LEASE = timedelta(seconds=30)
 PAST, FUTURE = -timedelta(minutes=5), timedelta(minutes=5)
-OVER = sorted(set(State.values) - set(ACTIVE))
+OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
 def change(operation, **columns):
@@ -194,7 +194,7 @@ def test_a_new_operation_remembers_who_asked_for_what(docker, ann):
     cluster = cluster_row()
     made = Operation.open_for(
         cluster,
-        Kind.CREATE,
+        OperationKind.CREATE,
         {"name": "a"},
         actor=ann,
         actor_name="ann",
@@ -208,12 +208,12 @@ def test_a_new_operation_remembers_who_asked_for_what(docker, ann):
 
 def test_a_refused_operation_leaves_the_transaction_usable(docker):
     cluster = cluster_row()
-    Operation.open_for(cluster, Kind.CREATE, {}, via="form")
+    Operation.open_for(cluster, OperationKind.CREATE, {}, via="form")
     with pytest.raises(IntegrityError):
-        Operation.open_for(cluster, Kind.DELETE, {}, via="form")
+        Operation.open_for(cluster, OperationKind.DELETE, {}, via="form")
     assert Operation.objects.count() == 1
 
 
 def test_every_state_is_either_active_or_an_end():
-    assert {State.QUEUED, State.RUNNING} == set(ACTIVE)
-    assert len(OVER) == len(State.values) - 2
+    assert {OperationState.QUEUED, OperationState.RUNNING} == set(ACTIVE_STATES)
+    assert len(OVER) == len(OperationState.values) - 2

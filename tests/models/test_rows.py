@@ -18,7 +18,7 @@ from clusters.models import (
     StepRecord,
 )
 from clusters.models.check import LIFETIME
-from clusters.models.event import Level, Line
+from clusters.models.event import LogLevel, LogLine
 from tests.builders import cluster_row, operation_row, processes, spec
 from tests.racing import at_once
 
@@ -27,7 +27,7 @@ LEASE = timedelta(seconds=30)
 
 
 def line(code="x", **given):
-    return Line(code=code, text=say("{n} lines", n=1), **given)
+    return LogLine(code=code, text=say("{n} lines", n=1), **given)
 
 
 # Events
@@ -46,7 +46,11 @@ def test_the_first_event_has_the_number_one():
 
 def test_lines_are_numbered_up_to_the_number_that_was_taken():
     operation = operation_row()
-    lines = [line("a"), line("b", level=Level.ERROR, step=2, data={"k": 1}), line("c")]
+    lines = [
+        line("a"),
+        line("b", level=LogLevel.ERROR, step=2, data={"k": 1}),
+        line("c"),
+    ]
     Event.write(operation.pk, 7, lines)
     found = operation.events.values_list("number", "code", "level", "step")
     assert list(found) == [

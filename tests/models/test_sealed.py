@@ -4,9 +4,9 @@ import pytest
 from django.core.management import call_command
 from django.db import connection
 
-from clusters.core.meeting import OPEN_ACCESS, StoreAccess
+from clusters.core.meeting import ANONYMOUS_ACCESS, StoreAccess
 from clusters.models import Store
-from clusters.models.sealed import SealBrokenError, seal, unseal
+from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fields
 
 SECRETS = StoreAccess(
     user="panel", password="hunter2", ca="CA-TEXT", cert="CERT-TEXT", key="KEY-TEXT"
@@ -26,9 +26,11 @@ def test_what_was_sealed_is_read_again(store):
 
 
 def test_nothing_is_sealed_as_nothing():
-    assert seal({"user": "", "skip_verify": False}) == ""
-    assert unseal("") == {}
-    assert Store(name="a", protocol="v2").seal_access(OPEN_ACCESS).sealed_access == ""
+    assert encrypt_fields({"user": "", "skip_verify": False}) == ""
+    assert decrypt_fields("") == {}
+    assert (
+        Store(name="a", protocol="v2").seal_access(ANONYMOUS_ACCESS).sealed_access == ""
+    )
 
 
 def test_that_a_certificate_is_not_verified_is_kept_too():
@@ -37,7 +39,7 @@ def test_that_a_certificate_is_not_verified_is_kept_too():
 
 
 def test_the_same_secret_never_looks_the_same_twice():
-    assert seal({"password": "x"}) != seal({"password": "x"})
+    assert encrypt_fields({"password": "x"}) != encrypt_fields({"password": "x"})
 
 
 def test_a_dump_of_the_database_holds_no_secret(store, capsys):
@@ -61,7 +63,7 @@ def test_an_earlier_key_still_opens(store, settings):
 
 def test_a_lost_key_is_said_with_what_to_do(store, settings):
     settings.SECRET_KEY = "another key, long enough to be one" * 2
-    with pytest.raises(SealBrokenError) as error:
+    with pytest.raises(DecryptionError) as error:
         _ = store.access
     assert error.value.code == "secret_key_lost"
     assert "ETCDPANEL_SECRET_KEY_FALLBACKS" in str(error.value.advice)
@@ -71,5 +73,5 @@ def test_a_lost_key_is_said_with_what_to_do(store, settings):
 
 @pytest.mark.parametrize("sealed", ["x", "gAAAAABno", "é"])
 def test_what_is_no_seal_is_a_lost_key_and_no_accident(sealed):
-    with pytest.raises(SealBrokenError):
-        unseal(sealed)
+    with pytest.raises(DecryptionError):
+        decrypt_fields(sealed)

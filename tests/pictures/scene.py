@@ -9,7 +9,7 @@ from django.utils import timezone
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.health import MemberStatus
 from clusters.core.text import say
-from clusters.core.verdict import MemberNow, verdict
+from clusters.core.verdict import MemberHealth, summarize_health
 from clusters.models import Check, Observation, Operation, SnapshotSchedule
 from tests import builders
 
@@ -106,8 +106,8 @@ def _observe(cluster, shown) -> None:
         age = timedelta(days=12) if serves else timedelta(minutes=4)
         member.observation.since = timezone.now() - age
         member.observation.save()
-        members.append(MemberNow(name=member.name, status=status, serves=serves))
-    judged = verdict(members)
+        members.append(MemberHealth(name=member.name, status=status, serves=serves))
+    judged = summarize_health(members)
     space = {"size": 420 * MB, "in_use": 310 * MB, "quota": 2 * 1024**3}
     facts = judged.as_json() | {"serving": shown.serving, "space": space}
     Observation.keep(judged.state, facts, cluster=cluster)

@@ -5,7 +5,7 @@ from typing import Any
 
 from django.core.management import get_commands, load_command_class
 
-from clusters.management.asking import Exit
+from clusters.management.asking import ExitCode
 
 Words = dict[str, Any]
 DJANGO = {"--help", "--skip-checks"}
@@ -16,7 +16,7 @@ def command_line() -> Words:
     names = sorted(name for name, app in get_commands().items() if app == "clusters")
     return {
         "commands": {name: _arguments(name) for name in names},
-        "exit_codes": {code.name.lower(): code.value for code in Exit},
+        "exit_codes": {code.name.lower(): code.value for code in ExitCode},
     }
 
 

@@ -14,10 +14,10 @@ def main(commit: str) -> None:
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "tests.settings")
     django.setup()
     # Only now: they ask for settings as they are loaded.
-    from clusters.api.schema import openapi
+    from clusters.api.schema import get_openapi_schema
     from tests.promises import classes, exports, flags, stored
 
-    stored.promise(f"openapi-{commit}.json", openapi())
+    stored.promise(f"openapi-{commit}.json", get_openapi_schema())
     stored.promise(f"command-line-{commit}.json", flags.command_line())
     stored.promise(f"exports-{commit}.json", exports.exports())
     stored.promise(f"classes-{commit}.json", classes.classes())

@@ -4,14 +4,14 @@ import copy
 
 import pytest
 
-from clusters.api.schema import openapi
+from clusters.api.schema import get_openapi_schema
 from tests.promises.description import missed
 from tests.promises.stored import promised, recordings
 
 
 @pytest.mark.parametrize("recording", recordings("openapi"))
 def test_nothing_that_was_promised_is_missed_today(recording):
-    assert missed(promised(recording), openapi()) == []
+    assert missed(promised(recording), get_openapi_schema()) == []
 
 
 # That a broken promise is noticed: a small interface, and what may become of it.

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from clusters.core.identity import as_hex
-from clusters.core.meeting import StoreAccess, Ticket
+from clusters.core.meeting import DiscoveryConfig, StoreAccess
 from clusters.core.spec import (
     BY_REGISTRY,
     BootstrapMode,
@@ -24,14 +24,14 @@ from clusters.core.spec import (
 from clusters.discovery.records import SrvDiscovery
 from clusters.discovery.registering import RegistryDiscovery
 from clusters.discovery.static import StaticDiscovery
-from clusters.engine.steps.members import launch
+from clusters.engine.steps.members import build_launch
 
 PINNED = Path(__file__).with_name("member_identity.json")
 FIRST = MemberSpec(name="etcd1", host="h", client_port=23791, peer_port=23801)
 SECOND = MemberSpec(name="etcd2", host="h", client_port=23792, peer_port=23802)
-V2 = Ticket(url="http://store:2379/v2/keys/_etcd/registry/t0")
-V3 = Ticket(token="t0", endpoints=("https://store:2379", "https://other:2379"))
-SRV = Ticket(domain="a.test", service_name="x", name_servers=("10.213.0.2",))
+V2 = DiscoveryConfig(url="http://store:2379/v2/keys/_etcd/registry/t0")
+V3 = DiscoveryConfig(token="t0", endpoints=("https://store:2379", "https://other:2379"))
+SRV = DiscoveryConfig(domain="a.test", service_name="x", name_servers=("10.213.0.2",))
 LEARNER = replace(
     SECOND,
     role=Role.LEARNER,
@@ -46,7 +46,7 @@ CASES = {
     "v2": {"bootstrap": BootstrapMode.DISCOVERY_V2, "ticket": V2, "version": "3.5.36"},
     "public": {
         "bootstrap": BootstrapMode.DISCOVERY_PUBLIC,
-        "ticket": Ticket(url="https://discovery.test/t0"),
+        "ticket": DiscoveryConfig(url="https://discovery.test/t0"),
         "version": "3.5.36",
     },
     "v3": {"bootstrap": BootstrapMode.DISCOVERY_V3, "ticket": V3},
@@ -96,7 +96,7 @@ def identity(kind, case):
         driver=SimpleNamespace(data_dir=lambda volume: f"/data/{volume}"),
         backends=SimpleNamespace(discovery=discovery_for(spec, case)),
     )
-    launched = launch(job)
+    launched = build_launch(job)
     return {
         "flags": " ".join(launched.flags),
         "spec_hash": launched.labels["io.etcdpanel.spec"],

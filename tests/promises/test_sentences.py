@@ -8,7 +8,7 @@ import tarfile
 import pytest
 from django.utils import translation
 
-from clusters.queries.texts import stored, todays
+from clusters.queries.texts import current_template, translate_stored
 from tests.promises.stored import PROMISES, SAFELY
 from tests.test_translations import HAN, catalogue, forms
 
@@ -49,12 +49,14 @@ def within(value):
 
 def test_no_stored_sentence_has_lost_its_words(sentences):
     known = {form for message in catalogue() for form in forms(message.id)}
-    assert {old for old in sentences if todays(old) not in known} <= {"{words}"}
+    assert {old for old in sentences if current_template(old) not in known} <= {
+        "{words}"
+    }
 
 
 def test_stored_sentences_are_read_in_chinese(sentences):
     with translation.override("zh-hans"):
-        shown = {old: stored(kept) for old, kept in sentences.items()}
+        shown = {old: translate_stored(kept) for old, kept in sentences.items()}
     has_words = {old for old in sentences if re.search("[a-z]{3}", bare(old))}
     assert [old for old in has_words if not re.search(HAN, shown[old])] == []
 

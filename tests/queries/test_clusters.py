@@ -6,7 +6,7 @@ from django.utils import timezone
 from clusters import queries
 from clusters.core.errors import NotFoundError
 from clusters.models import Observation
-from clusters.queries.verdicts import STALE
+from clusters.queries.verdicts import STALE_AFTER
 from tests.builders import cluster_row, end, host_row, operation_row
 
 pytestmark = pytest.mark.django_db
@@ -85,7 +85,7 @@ def test_what_was_not_looked_at_is_unknown(five):
 def test_what_was_seen_long_ago_is_told_and_not_believed(five, observe):
     observe("a")
     observe("b", serving=2)
-    long_ago = timezone.now() - 2 * STALE
+    long_ago = timezone.now() - 2 * STALE_AFTER
     Observation.objects.filter(cluster__name="a").update(seen_at=long_ago)
     verdict = queries.cluster_row("a").verdict
     assert (verdict.state, verdict.what) == (
@@ -253,7 +253,7 @@ def test_a_free_name_is_the_first_number_that_nobody_has(docker):
 
 def test_a_removal_lists_everything_that_will_be_gone(docker):
     cluster_row(members=1, generation=2)
-    view = queries.removal_of("a")
+    view = queries.preview_removal("a")
     assert (view.name, view.generation, view.running) == ("a", 2, None)
     assert (view.network, view.kept_network) == ("a-net", "")
     (member,) = view.members
@@ -263,27 +263,27 @@ def test_a_removal_lists_everything_that_will_be_gone(docker):
 
 def test_a_removal_keeps_a_network_that_is_not_its_own(docker):
     cluster_row(network="theirs")
-    view = queries.removal_of("a")
+    view = queries.preview_removal("a")
     assert (view.network, view.kept_network) == ("", "theirs")
 
 
 def test_a_removal_of_processes_has_no_network(local):
     cluster_row(host=local)
-    view = queries.removal_of("a")
+    view = queries.preview_removal("a")
     assert (view.network, view.kept_network, view.in_containers) == ("", "", False)
 
 
 def test_a_removal_says_what_runs(docker):
     cluster_row()
     end(operation_row())
-    assert queries.removal_of("a").running is None
+    assert queries.preview_removal("a").running is None
     operation_row(kind="repair")
-    assert queries.removal_of("a").running.kind == "repair"
+    assert queries.preview_removal("a").running.kind == "repair"
 
 
 def test_a_removal_of_nothing_is_not_found(db):
     with pytest.raises(NotFoundError):
-        queries.removal_of("gone")
+        queries.preview_removal("gone")
 
 
 # Cost

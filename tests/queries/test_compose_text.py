@@ -6,12 +6,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core.errors import SpecError
-from clusters.queries.compose_text import LARGEST, read_text, write_text
+from clusters.queries.compose_text import MAX_COMPOSE_SIZE, dump_compose, load_compose
 
 
 def refusal(text):
     with pytest.raises(SpecError) as error:
-        read_text(text)
+        load_compose(text)
     (problem,) = error.value.problems
     assert problem.field == "compose"
     return f"{problem.code}: {problem.text}"
@@ -19,7 +19,7 @@ def refusal(text):
 
 def test_numbers_are_texts_as_compose_hands_them_on():
     text = "a: 1e3\nb: 22:22\nc: 0x10\nd: 10_000\ne: yes\nf: '3.0'\ng: on\nh: 3.0"
-    assert read_text(text) == {
+    assert load_compose(text) == {
         "a": "1000",
         "b": "22:22",
         "c": "16",
@@ -40,7 +40,7 @@ d: !!str 014
 e: !own {f: !other g}
 h: [i, !reset j]
 """
-    assert read_text(text) == {
+    assert load_compose(text) == {
         "a": ["1", "2"],
         "c": "10",
         "d": "014",
@@ -51,11 +51,16 @@ h: [i, !reset j]
 
 def test_a_tab_may_stand_anywhere_but_in_an_indentation():
     text = "a:\tb\t# why\nc: d\te\t\nf: [\tg\t,\th]\t\ni:\t\n  j: k"
-    assert read_text(text) == {"a": "b", "c": "d\te", "f": ["g", "h"], "i": {"j": "k"}}
+    assert load_compose(text) == {
+        "a": "b",
+        "c": "d\te",
+        "f": ["g", "h"],
+        "i": {"j": "k"},
+    }
 
 
 def test_an_anchor_may_be_given_again():
-    assert read_text("a: &x 1\nb: *x\nc: &x 2\nd: *x") == {
+    assert load_compose("a: &x 1\nb: *x\nc: &x 2\nd: *x") == {
         "a": "1",
         "b": "1",
         "c": "2",
@@ -64,7 +69,7 @@ def test_an_anchor_may_be_given_again():
 
 
 def test_true_false_and_nothing_are_read():
-    assert read_text("a: true\nb: False\nc: ~\nd:\ne: null") == {
+    assert load_compose("a: true\nb: False\nc: ~\nd:\ne: null") == {
         "a": True,
         "b": False,
         "c": None,
@@ -75,7 +80,7 @@ def test_true_false_and_nothing_are_read():
 
 def test_anchors_and_merge_keys_are_read():
     text = "x: &x {a: b, c: d}\ny: {<<: *x, c: e}\nz: *x"
-    assert read_text(text) == {
+    assert load_compose(text) == {
         "x": {"a": "b", "c": "d"},
         "y": {"a": "b", "c": "e"},
         "z": {"a": "b", "c": "d"},
@@ -83,7 +88,7 @@ def test_anchors_and_merge_keys_are_read():
 
 
 def test_json_is_read_too():
-    assert read_text('{"services": {"a": {"ports": ["1:2"]}}}') == {
+    assert load_compose('{"services": {"a": {"ports": ["1:2"]}}}') == {
         "services": {"a": {"ports": ["1:2"]}}
     }
 
@@ -130,7 +135,7 @@ def test_what_can_not_be_read_says_where_and_why(text, said):
 
 
 def test_a_large_file_is_refused_unread():
-    assert refusal("#" * (LARGEST + 1)) == (
+    assert refusal("#" * (MAX_COMPOSE_SIZE + 1)) == (
         "compose_too_large: The file is larger than 256 KiB."
     )
 
@@ -171,7 +176,7 @@ def test_a_chain_of_aliases_is_as_deep_as_what_it_stands_for():
 @given(st.text(max_size=200))
 def test_any_text_is_read_or_refused(text):
     with suppress(SpecError):
-        assert isinstance(read_text(text), dict)
+        assert isinstance(load_compose(text), dict)
 
 
 DATA = st.dictionaries(
@@ -184,16 +189,16 @@ DATA = st.dictionaries(
 
 @given(DATA)
 def test_what_is_written_is_read_as_it_was(data):
-    assert read_text(write_text(data)) == data
+    assert load_compose(dump_compose(data)) == data
 
 
 @given(DATA)
 def test_every_other_reader_agrees(data):
-    assert yaml.safe_load(write_text(data)) == data
+    assert yaml.safe_load(dump_compose(data)) == data
 
 
 def test_values_stand_in_quotes_and_keys_do_not():
-    assert write_text({"a": "1", "on": ["22:22"]}, ("said first",)) == (
+    assert dump_compose({"a": "1", "on": ["22:22"]}, ("said first",)) == (
         '# said first\na: "1"\n"on":\n- "22:22"\n'
     )
 
@@ -211,7 +216,7 @@ ETCD = """services:
 
 
 def test_typographic_quotation_marks_are_letters_where_etcd_has_none():
-    services = read_text(ETCD)["services"]
+    services = load_compose(ETCD)["services"]
     assert services["web"]["command"] == "“hello”"
 
 

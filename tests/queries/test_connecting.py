@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from clusters.core.joining import joining
-from clusters.core.meeting import Ticket
+from clusters.core.joining import join_network_snippet
+from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
 from clusters.queries.connecting import container_access
 from tests.builders import processes, spec
@@ -31,7 +31,7 @@ def test_a_network_that_was_there_before_is_named():
 
 
 def test_members_of_a_zone_are_found_by_their_names_in_it():
-    ticket = Ticket(domain="example.test", dns="external")
+    ticket = DiscoveryConfig(domain="example.test", dns="external")
     met = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
     assert container_access(met).urls[0] == "http://etcd1.example.test:2379"
 
@@ -64,7 +64,7 @@ def test_processes_are_found_on_the_network_of_their_machine():
 
 
 def test_a_key_that_means_another_network_in_the_file_is_left_to_it():
-    lines = joining("shop-net", {"app": ("front",)}, ("front", "shop-net"))
+    lines = join_network_snippet("shop-net", {"app": ("front",)}, ("front", "shop-net"))
     assert lines == {
         "services": {"app": {"networks": ["front", "etcd-cluster"]}},
         "networks": {"etcd-cluster": {"external": True, "name": "shop-net"}},

@@ -5,7 +5,7 @@ import pytest
 
 from clusters.models import DiscoveryToken
 from clusters.queries import preview_cluster
-from clusters.queries.exports import export
+from clusters.queries.exports import export_cluster
 from clusters.queries.imports import ImportLine, read_import
 from tests.builders import cluster_row, host_row
 
@@ -86,7 +86,7 @@ def test_an_unknown_choice_is_refused():
 
 def test_an_export_is_imported_as_the_same_definition():
     cluster = cluster_row("demo", version="3.6.17", options={"snapshot_count": 5000})
-    shown = export("demo", "compose")
+    shown = export_cluster("demo", "compose")
     view = read_import(shown.text, name="copy", hosts=("docker",))
     assert view.problems == ()
     asked, made = view.request, cluster.to_spec()

@@ -11,7 +11,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import say
 from clusters.models import Check
-from clusters.queries.offers import host_offers
+from clusters.queries.offers import host_candidates
 from tests.builders import cluster_row, host_row
 
 pytestmark = pytest.mark.django_db
@@ -80,7 +80,7 @@ def test_a_draft_sees_the_ports_lent_on_the_same_machine(docker, local):
     host_row("far-again", address="tcp://10.0.0.2:2376")
     host_row("socket", address="unix:///run/user/1000/docker.sock")
     cluster_row("a", members=1, first_port=20_000)
-    found = {name: dict(offer.leased) for name, offer in host_offers().items()}
+    found = {name: dict(offer.leased) for name, offer in host_candidates().items()}
     here = {20_000: "a", 20_010: "a"}
     assert found == {
         "docker": here,
@@ -95,7 +95,7 @@ def test_a_draft_sees_where_images_come_from(db):
     host_row("seen", "docker")
     host_row("named", "docker", image_repository="127.0.0.1:5000/etcd")
     host_row("unseen", "docker", looked_at=False)
-    found = {name: offer.image_repository for name, offer in host_offers().items()}
+    found = {name: offer.image_repository for name, offer in host_candidates().items()}
     assert found == {
         "seen": "quay.io/coreos/etcd",
         "named": "127.0.0.1:5000/etcd",

@@ -1,10 +1,10 @@
 """The next act of clusters, from what is stored of them."""
 
-from clusters.core.concern import Code, Concern
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.health import MemberStatus
-from clusters.core.reached import Reached
+from clusters.core.reached import RevisionWatermark
 from clusters.core.text import say
-from clusters.core.verdict import verdict
+from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from clusters.queries import cluster_list, cluster_page
 from tests import builders
@@ -20,7 +20,7 @@ def seen(cluster, *statuses, concerns=(), **more):
         facts = {"serves": status == STARTED, "started_at": "2026-01-01T00:00:00Z"}
         Observation.keep(status.value, facts, member=member)
     serving = statuses.count(STARTED)
-    judged = verdict(builders.members_now(statuses, serving), concerns)
+    judged = summarize_health(builders.members_now(statuses, serving), concerns)
     facts = judged.as_json() | {"serving": serving, **more}
     Observation.keep(judged.state.value, facts, cluster=cluster)
     return cluster
@@ -80,8 +80,8 @@ def test_a_delete_that_was_cancelled_in_time_is_no_act(docker):
 
 
 def test_data_that_went_back_are_accepted(docker):
-    anew = Concern(code=Code.DATA_RESET, what=say("They went back."))
-    fell = Reached(revision=9, fell_to=2).as_facts()
+    anew = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
+    fell = RevisionWatermark(revision=9, fell_to=2).as_facts()
     seen(formed(), STARTED, STARTED, STARTED, concerns=(anew,), **fell)
     assert act().offer == "accept"
 

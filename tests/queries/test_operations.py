@@ -7,12 +7,12 @@ from clusters import queries
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import Event, Operation
-from clusters.models.event import Level, Line
-from clusters.models.operation import ACTIVE, State
+from clusters.models.event import LogLevel, LogLine
+from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import cluster_row, end, operation_row
 
 pytestmark = pytest.mark.django_db
-OVER = sorted(set(State.values) - set(ACTIVE))
+OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
 def progress(operation):
@@ -89,7 +89,7 @@ def test_progress_stays_when_the_cluster_is_gone(docker):
     assert (found.cluster, found.cluster_exists) == ("a", False)
 
 
-@pytest.mark.parametrize("state", ACTIVE)
+@pytest.mark.parametrize("state", ACTIVE_STATES)
 def test_what_runs_can_be_cancelled_once_and_not_retried(state):
     operation = operation_row(state=state)
     found = progress(operation)
@@ -141,18 +141,18 @@ def test_progress_takes_a_few_questions_whatever_its_steps(
 def test_a_mark_differs_whenever_something_changed(docker):
     cluster = cluster_row()
     operation = operation_row()
-    marks = [queries.operation_mark(operation.pk)]
+    marks = [queries.operation_change_marker(operation.pk)]
     for changes in ({"writes": 1}, {"last_event": 1}, {"state": "failed"}):
         Operation.objects.filter(pk=operation.pk).update(**changes)
-        marks.append(queries.operation_mark(operation.pk))
+        marks.append(queries.operation_change_marker(operation.pk))
     cluster.delete()
-    marks.append(queries.operation_mark(operation.pk))
+    marks.append(queries.operation_change_marker(operation.pk))
     assert len(set(marks)) == 5
-    assert queries.operation_mark(operation.pk) == marks[-1]
+    assert queries.operation_change_marker(operation.pk) == marks[-1]
 
 
 def test_what_never_was_has_no_mark():
-    assert queries.operation_mark(uuid.uuid4()) is None
+    assert queries.operation_change_marker(uuid.uuid4()) is None
 
 
 # The list
@@ -199,7 +199,7 @@ def test_the_list_takes_one_question(django_assert_max_num_queries):
 @pytest.fixture
 def log():
     operation = operation_row()
-    lines = [Line(code=f"line_{n}", text=say("{n} of 5", n=n)) for n in range(1, 6)]
+    lines = [LogLine(code=f"line_{n}", text=say("{n} of 5", n=n)) for n in range(1, 6)]
     Event.write(operation.pk, 5, lines)
     Event.write(operation_row("b").pk, 1, lines[:1])
     return operation
@@ -217,10 +217,10 @@ def test_the_log_is_read_in_order_from_any_number(log):
 
 
 def test_a_line_carries_its_words_level_step_and_data(log):
-    line = Line(
+    line = LogLine(
         code="x",
         text=say("{why}", why=say("no {n}", n=1)),
-        level=Level.WARN,
+        level=LogLevel.WARN,
         step=2,
         data={"k": 1},
     )
@@ -236,7 +236,7 @@ def test_the_log_of_nothing_is_empty(db):
 
 def test_the_log_is_read_in_the_language_of_the_reader(db):
     operation = operation_row()
-    Event.first(operation, Line(code="x", text=say("Yes")))
+    Event.first(operation, LogLine(code="x", text=say("Yes")))
     with translation.override("zh-hans"):
         assert queries.events_after(operation.pk)[0].message == "是"
     assert queries.events_after(operation.pk)[0].message == "Yes"

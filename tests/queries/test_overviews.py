@@ -6,10 +6,10 @@ import pytest
 from django.utils import timezone
 
 from clusters import queries
-from clusters.core.brief import Brief
+from clusters.core.brief import HealthBrief
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
-from clusters.queries.verdicts import STALE
+from clusters.queries.verdicts import STALE_AFTER
 from tests.builders import cluster_row, host_row, operation_row, snapshot_row
 
 pytestmark = pytest.mark.django_db
@@ -85,7 +85,7 @@ def test_stores_are_not_counted(eight):
 def test_what_was_seen_long_ago_is_unknown_since_then(docker, observe):
     cluster_row()
     observe("a", serving=2)
-    seen_at = timezone.now() - 2 * STALE
+    seen_at = timezone.now() - 2 * STALE_AFTER
     Observation.objects.filter(cluster__name="a").update(seen_at=seen_at)
     found = queries.overview()
     (row,) = found.rows
@@ -95,14 +95,14 @@ def test_what_was_seen_long_ago_is_unknown_since_then(docker, observe):
 
 
 def test_what_was_ill_when_it_was_last_seen_comes_first_among_the_unknown(eight):
-    Observation.objects.update(seen_at=timezone.now() - 2 * STALE)
+    Observation.objects.update(seen_at=timezone.now() - 2 * STALE_AFTER)
     assert names(state="unknown") == list("hgefad")
 
 
 def test_a_row_says_the_cause_and_the_next_step_in_short(docker, observe):
     cluster_row()
     observe("a", serving=2)
-    short = Brief(say("etcd3 stopped"), say("Start it"))
+    short = HealthBrief(say("etcd3 stopped"), say("Start it"))
     facts("a", brief=short.as_json(), db_size=20_480)
     (row,) = queries.overview().rows
     assert (row.cause, row.act, row.db_size) == (

@@ -122,7 +122,7 @@ def test_a_taken_name_is_free_again_when_its_cluster_is_gone(docker, ann):
 def test_warnings_are_listed_whether_accepted_or_not(docker):
     asked = {"size": 4, "bind_address": "0.0.0.0", "version": "3.5.1"}
     for accept in ((), ("size_even",)):
-        found = queries.warnings_of(request(**asked, accept=accept))
+        found = queries.request_warnings(request(**asked, accept=accept))
         assert sorted(problem.code for problem in found) == [
             "published_beyond_loopback",
             "release_corrupting",
@@ -132,12 +132,12 @@ def test_warnings_are_listed_whether_accepted_or_not(docker):
 
 def test_the_version_that_would_be_chosen_is_warned_of_too(db):
     host_row("local", "process", versions=("3.5.1",))
-    found = queries.warnings_of(request(hosts=("local",)))
+    found = queries.request_warnings(request(hosts=("local",)))
     assert [problem.code for problem in found] == ["release_corrupting"]
 
 
 def test_errors_are_no_warnings(docker):
-    assert queries.warnings_of(request("A", size=0, hosts=("moon",))) == ()
+    assert queries.request_warnings(request("A", size=0, hosts=("moon",))) == ()
 
 
 def test_a_preview_takes_a_few_questions_whatever_the_neighbours(

@@ -138,7 +138,7 @@ def test_places_for_members_to_meet_know_stores_and_lent_subnets(managed):
     external("zfar")
     cluster = cluster_row("a", first_port=21_000)
     Cluster.objects.filter(pk=cluster.pk).update(ticket={"subnet": "10.213.7.0/24"})
-    found = queries.places()
+    found = queries.discovery_resources()
     assert set(found.stores) == {"meet", "zfar"}
     assert found.stores["meet"].network == "etcd-net"
     assert found.subnets == ("10.213.7.0/24",)

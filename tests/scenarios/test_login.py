@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.entrance import open_member
 from tests.scenarios.changing import ask, endpoints
@@ -10,8 +10,8 @@ from tests.scenarios.losing import lose, lose_container
 from tests.scenarios.meeting import KINDS, LINES, version
 from tests.up.panels import until
 
-FIRST = Login(user="root", password="first: one")
-SECOND = Login(user="root", password="second")
+FIRST = EtcdLogin(user="root", password="first: one")
+SECOND = EtcdLogin(user="root", password="second")
 
 
 def called(endpoint, login, call):

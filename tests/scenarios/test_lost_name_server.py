@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.dns import LONGEST_DOMAIN
+from clusters.core.dns import MAX_DOMAIN_LENGTH
 from tests.scenarios.meeting import version
 from tests.scenarios.panels import engine_client
 from tests.up.panels import until
@@ -44,7 +44,7 @@ def test_members_that_start_again_find_one_another_without_it(met, name, contain
 
 
 def test_the_longest_domain_is_no_host_name_and_yet_a_peer_url(met, name, containers):
-    domain = ".".join(["a" * 60, "b" * 60, "c" * (LONGEST_DOMAIN - 122)])
+    domain = ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])
     found = formed(met, name, discovery={"domain": domain})
     assert sorted(found) == [[f"http://etcd{n}.{domain}:2380"] for n in (1, 2, 3)]
     assert containers.get(f"{name}-etcd1").attrs["Config"]["Hostname"] == "etcd1"

@@ -38,7 +38,7 @@ def repairing(create, finish, world):
     """A cluster that serves but for one member, which the panel brings back."""
     finish(create())
     world.remove("a-etcd2")
-    sweep.look_at_clusters()
+    sweep.check_clusters()
     return Operation.objects.get(kind="repair")
 
 
@@ -127,7 +127,7 @@ def test_a_delete_before_a_repair_began_takes_its_place(
         assert program.delete(LEAVE).status_code == 202
     repairing.refresh_from_db()
     assert repairing.state == "cancelled"
-    assert not run.advance(repairing.pk)
+    assert not run.advance_operation(repairing.pk)
     assert finish(Operation.objects.get(kind="delete")).state == "succeeded"
     assert world.things() == NOTHING
 

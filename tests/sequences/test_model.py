@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from etcdpanel.home import ROOT
 from tests.sequences.failures import GuaranteeError
 from tests.sequences.ledger import Ledger, Write
@@ -85,7 +85,7 @@ def test_a_malformed_step_is_refused(word):
 def test_every_kind_of_operation_has_a_step():
     """Except the clean-up of old volumes, which nobody can request."""
     covered = {kind for row in TABLE.values() for kind in row.kinds.split()}
-    assert covered == set(Kind.values) - {Kind.CLEAN_UP}
+    assert covered == set(OperationKind.values) - {OperationKind.CLEAN_UP}
 
 
 def test_every_step_is_documented():

@@ -11,7 +11,7 @@ import pytest
 from clusters.core.errors import SpecError
 from clusters.core.sizes import DISK_NEEDED
 from clusters.snapshots import arriving
-from clusters.snapshots.arriving import Arriving
+from clusters.snapshots.arriving import UploadStaging
 from clusters.snapshots.folder import SnapshotFolder
 from tests.manifests import manifest
 from tests.samples import LINES, database, sample
@@ -21,7 +21,7 @@ ROOM = 64 * MIB
 
 
 def send(root, pieces, room=ROOM):
-    with Arriving(root).receive(room) as arrival:
+    with UploadStaging(root).receive(room) as arrival:
         for piece in pieces:
             arrival.write(piece)
         arrival.finish()
@@ -99,7 +99,7 @@ def test_the_database_of_a_member_is_told_from_a_snapshot(tmp_path):
 
 
 def test_a_file_without_room_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr(arriving, "_LOOK_BYTES", MIB)
+    monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     pieces = [sample(), *[bytes(MIB)] * 8]
     code, text = refusal(tmp_path, *pieces, room=4 * MIB)
     assert code == "snapshots_full"
@@ -107,8 +107,8 @@ def test_a_file_without_room_is_refused(tmp_path, monkeypatch):
 
 
 def test_two_at_a_time_share_the_room(tmp_path, monkeypatch):
-    monkeypatch.setattr(arriving, "_LOOK_BYTES", MIB)
-    with Arriving(tmp_path).receive(4 * MIB) as other:
+    monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
+    with UploadStaging(tmp_path).receive(4 * MIB) as other:
         other.write(sample() + bytes(3 * MIB))
         with pytest.raises(SpecError) as refused:
             send(tmp_path, [sample(), bytes(2 * MIB)], room=4 * MIB)
@@ -120,7 +120,10 @@ def test_what_the_disk_has_no_room_for_is_refused_before_it_comes(
 ):
     free = os.statvfs(tmp_path)
     there = free.f_bavail * free.f_frsize
-    with Arriving(tmp_path).receive(1 << 60) as arrival, pytest.raises(SpecError) as no:
+    with (
+        UploadStaging(tmp_path).receive(1 << 60) as arrival,
+        pytest.raises(SpecError) as no,
+    ):
         arrival.expect(there - DISK_NEEDED // 2)
     assert no.value.code == "disk_full"
 
@@ -128,9 +131,9 @@ def test_what_the_disk_has_no_room_for_is_refused_before_it_comes(
 KILLED = """
 import sys, time
 from pathlib import Path
-from clusters.snapshots.arriving import Arriving
+from clusters.snapshots.arriving import UploadStaging
 from tests.samples import sample
-with Arriving(Path(sys.argv[1])).receive(1 << 30) as arrival:
+with UploadStaging(Path(sys.argv[1])).receive(1 << 30) as arrival:
     arrival.write(sample())
     print("writes", flush=True)
     sys.stdin.read()

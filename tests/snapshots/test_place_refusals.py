@@ -64,7 +64,9 @@ def test_an_error_is_told_in_a_sentence(status, body, code, words):
         speaking(lambda *_: (status, body)) as url,
         pytest.raises(BackendError, match=words) as refused,
     ):
-        places.SnapshotPlace(bucket_at(url, "a"), KEY).initialize("", is_known=False)
+        places.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
+            "", is_known=False
+        )
     assert refused.value.code == code
 
 
@@ -81,7 +83,7 @@ def test_an_upload_that_ends_in_an_error_with_status_200_is_none(monkeypatch):
         return 200, ERROR % b"InternalError" if method == "POST" else b""
 
     with speaking(answer) as url:
-        place = places.SnapshotPlace(bucket_at(url, "a"), KEY)
+        place = places.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(BackendError):
             place.save(manifest(), [b"x" * (17 << 20)])
 
@@ -95,7 +97,7 @@ def test_a_server_that_falls_silent_is_given_up(monkeypatch):
         return 200, b""
 
     with speaking(answer) as url:
-        place = places.SnapshotPlace(bucket_at(url, "a"), KEY)
+        place = places.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(Unavailable):
             place.initialize("", is_known=False)
         over.set()
@@ -109,5 +111,7 @@ def test_nothing_is_written_to_a_server_that_cannot_list():
         return (200 if "list-type" in path else 404), b""
 
     with speaking(answer) as url, pytest.raises(BackendError) as refused:
-        places.SnapshotPlace(bucket_at(url, "a"), KEY).initialize("", is_known=False)
+        places.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
+            "", is_known=False
+        )
     assert (refused.value.code, methods) == ("endpoint_wrong", {"GET"})

@@ -16,9 +16,9 @@ import obstore
 import pytest
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.places import PlaceAddress, Secrets
+from clusters.core.places import DestinationAddress, DestinationSecrets
 from clusters.snapshots import place_stores
-from clusters.snapshots.places import SnapshotPlace
+from clusters.snapshots.places import SnapshotDestination
 from clusters.snapshots.sealing import new_identity
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at, s3_server
@@ -39,13 +39,13 @@ def server(tmp_path_factory):
 def where(request, tmp_path):
     """An address that nobody has used, with what opens it."""
     if request.param == "folder":
-        return PlaceAddress(address=str(tmp_path)), Secrets()
+        return DestinationAddress(address=str(tmp_path)), DestinationSecrets()
     url = request.getfixturevalue("server")
     return bucket_at(url, tmp_path.name), KEY
 
 
 def opened(where, passphrase="", *, is_known=False):
-    place = SnapshotPlace(*where)
+    place = SnapshotDestination(*where)
     place.initialize(passphrase, is_known=is_known)
     return place
 
@@ -95,7 +95,7 @@ def test_a_copy_that_fails_leaves_nothing(where):
 
 
 def test_what_a_killed_panel_has_left_goes_after_a_day(tmp_path):
-    place = opened((PlaceAddress(address=str(tmp_path)), Secrets()))
+    place = opened((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
     place.save(TAKEN, PIECES)
     kept, left = tmp_path / f"{TAKEN.key}.db", tmp_path / f"{TAKEN.key}9.db"
     for age, are_there in ((0, True), (2 * 86400, False)):
@@ -107,21 +107,21 @@ def test_what_a_killed_panel_has_left_goes_after_a_day(tmp_path):
 
 
 def test_a_folder_whose_disk_is_not_mounted_is_not_begun_anew(tmp_path):
-    assert refusal((PlaceAddress(address=str(tmp_path)), Secrets()), is_known=True) == (
-        "place_empty"
-    )
+    assert refusal(
+        (DestinationAddress(address=str(tmp_path)), DestinationSecrets()), is_known=True
+    ) == ("place_empty")
     assert list(tmp_path.iterdir()) == []
 
 
 def test_a_folder_that_is_not_there(tmp_path):
-    gone = PlaceAddress(address=str(tmp_path / "gone"))
-    assert refusal((gone, Secrets())) == "folder_missing"
+    gone = DestinationAddress(address=str(tmp_path / "gone"))
+    assert refusal((gone, DestinationSecrets())) == "folder_missing"
 
 
 def test_files_are_opened_without_the_panel(tmp_path):
     """By the two commands that the documentation names, where `age` is installed."""
     age = shutil.which("age")
-    where = (PlaceAddress(address=str(tmp_path)), Secrets())
+    where = (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     opened(where, PASSPHRASE).save(TAKEN, PIECES)
     sealed = (tmp_path / f"{TAKEN.key}.db.age").read_bytes()
     assert sealed.startswith(b"age-encryption.org/v1\n")
@@ -136,7 +136,10 @@ def test_files_are_opened_without_the_panel(tmp_path):
 
 def test_what_the_panel_did_not_write_is_left_alone(tmp_path):
     (tmp_path / "etcdpanel.json").write_text(json.dumps({"format": 2}))
-    assert refusal((PlaceAddress(address=str(tmp_path)), Secrets())) == "place_unknown"
+    assert (
+        refusal((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
+        == "place_unknown"
+    )
 
 
 @pytest.mark.parametrize("wrong", ["access_key", "secret_key"])
@@ -201,7 +204,7 @@ def test_a_disk_without_hard_links_keeps_its_key(tmp_path, monkeypatch):
         return put(*given, **named)
 
     monkeypatch.setattr(obstore, "put", without_links)
-    where = PlaceAddress(address=str(tmp_path)), Secrets()
+    where = DestinationAddress(address=str(tmp_path)), DestinationSecrets()
     opened(where, PASSPHRASE).save(TAKEN, PIECES)
     (tmp_path / "etcdpanel.json").unlink()
     assert opened(where, PASSPHRASE).manifest(TAKEN.key) == TAKEN
@@ -218,7 +221,7 @@ def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
     (tmp_path / "lost+found").mkdir()
     monkeypatch.setattr(Path, "iterdir", as_a_user)
     taken = replace(TAKEN, cluster_uuid="5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
-    place = opened((PlaceAddress(address=str(tmp_path)), Secrets()))
+    place = opened((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
     place.save(taken, PIECES)
     assert place.keys() == {taken.key}
     closed.add(tmp_path / taken.cluster_uuid)
@@ -227,7 +230,7 @@ def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
 
 
 def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
-    place = opened((PlaceAddress(address=str(tmp_path)), Secrets()))
+    place = opened((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
     files = [tmp_path / f"{TAKEN.key}.db#1", tmp_path / "photos/library.db"]
     for file in files:
         file.parent.mkdir()
@@ -238,15 +241,15 @@ def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
 
 
 def test_an_encrypted_place_that_was_emptied_does_not_go_on_unencrypted(tmp_path):
-    address = PlaceAddress(address=str(tmp_path))
-    known = address, Secrets(identity=new_identity())
+    address = DestinationAddress(address=str(tmp_path))
+    known = address, DestinationSecrets(identity=new_identity())
     assert refusal(known) == "place_empty"
-    opened((address, Secrets()))
+    opened((address, DestinationSecrets()))
     assert refusal(known) == "place_open"
 
 
 def test_a_key_from_a_much_faster_machine_is_not_called_a_wrong_passphrase(tmp_path):
-    where = PlaceAddress(address=str(tmp_path)), Secrets()
+    where = DestinationAddress(address=str(tmp_path)), DestinationSecrets()
     opened(where, PASSPHRASE)
     key = tmp_path / "etcdpanel-key.age"
     key.write_bytes(re.sub(rb"(scrypt \S+) \d+", rb"\1 40", key.read_bytes()))

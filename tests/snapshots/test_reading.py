@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as some
 
 from clusters.snapshots import live_keys
-from clusters.snapshots.pages import DamagedError
+from clusters.snapshots.pages import DamagedDatabaseError
 from clusters.snapshots.reading import read_contents
 from tests import parts
 from tests.samples import COMPACTED, KEYS, LINES, REVISION, database, sample
@@ -50,7 +50,7 @@ def test_etcds_own_tool_says_the_same(line, file):
 
 
 def test_keys_that_need_more_than_one_reading_are_all_counted(file, monkeypatch):
-    monkeypatch.setattr(live_keys, "MOST_SLOTS", 4)
+    monkeypatch.setattr(live_keys, "MAX_SLOTS", 4)
     assert read(file, sample()).keys == KEYS
 
 
@@ -82,7 +82,7 @@ def test_whatever_is_damaged_is_refused_or_read(file, heads, entries, bytes_, si
         content[at : at + len(written)] = written
     try:
         found = read(file, bytes(content[: size if size % 3 == 0 else None]))
-    except DamagedError:
+    except DamagedDatabaseError:
         return
     assert 0 <= found.keys <= 9
 
@@ -95,7 +95,7 @@ def test_a_branch_that_leads_to_itself_is_refused(file):
             struct.pack_into(
                 "<IIQ", content, page * PAGE + 16 * (entry + 1), 0, 0, page
             )
-    with pytest.raises(DamagedError):
+    with pytest.raises(DamagedDatabaseError):
         read(file, bytes(content))
 
 

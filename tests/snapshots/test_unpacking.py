@@ -14,7 +14,7 @@ from hypothesis import strategies as some
 
 from clusters.core.errors import SpecError
 from clusters.snapshots import arriving, unpacking
-from clusters.snapshots.arriving import Arriving
+from clusters.snapshots.arriving import UploadStaging
 from tests.samples import database, sample, tar_of, zip_of
 from tests.snapshots.test_arriving import MIB, ROOM, refusal
 
@@ -31,7 +31,7 @@ NOT_DEFLATE = zip_of({"a": sample()}, zipfile.ZIP_LZMA)
 
 
 def stored(root, content, accept=()):
-    with Arriving(root).receive(ROOM) as arrival:
+    with UploadStaging(root).receive(ROOM) as arrival:
         arrival.write(content)
         arrival.finish(accept)
         assert list(arrival.path.parent.iterdir()) == [arrival.path]
@@ -82,7 +82,7 @@ def test_a_data_directory_becomes_a_snapshot_once_accepted(tmp_path):
 
 
 def test_the_warning_can_be_accepted_without_a_second_upload(tmp_path):
-    with Arriving(tmp_path).receive(ROOM) as arrival:
+    with UploadStaging(tmp_path).receive(ROOM) as arrival:
         arrival.write(gzip.compress(database()))
         with pytest.raises(SpecError) as warned:
             arrival.finish()
@@ -118,7 +118,7 @@ def test_an_oversized_tar_header_is_refused(tmp_path):
 
 
 def test_the_unpacked_size_counts_towards_the_disk_cap(tmp_path, monkeypatch):
-    monkeypatch.setattr(arriving, "_LOOK_BYTES", MIB)
+    monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     packed = gzip.compress(sample() + bytes(8 * MIB))
     assert refusal(tmp_path, packed, room=2 * MIB)[0] == "snapshots_full"
 

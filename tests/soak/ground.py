@@ -142,7 +142,7 @@ class Ground:
     def broker_answers(self) -> bool:
         """Does it take commands? While it loads its file it does not yet."""
         if "broker" not in self.beside:
-            return broker.answers(self.panel.home)
+            return broker.is_ready(self.panel.home)
         port = int(self.panel.environment["ETCDPANEL_REDIS_URL"].split(":")[2][:-2])
         with (
             contextlib.suppress(OSError),
@@ -240,7 +240,7 @@ def _outside(folder: Path, beside: dict[str, Kept]) -> Iterator[dict[str, str]]:
     own = folder / "redis"
     own.mkdir()
     command = [
-        *(broker.binary(), "--port", str(port), "--bind", "127.0.0.1"),
+        *(broker.find_binary(), "--port", str(port), "--bind", "127.0.0.1"),
         *("--dir", str(own), "--appendonly", "yes", "--save", ""),
         *("--maxmemory-policy", "noeviction"),
     ]

@@ -19,7 +19,7 @@ from django.contrib.auth import get_user_model  # noqa: E402 (after the setup)
 from django.db import connection  # noqa: E402
 
 from clusters import actions, models  # noqa: E402
-from clusters.models.operation import ACTIVE  # noqa: E402
+from clusters.models.operation import ACTIVE_STATES  # noqa: E402
 from tests.engine import invariants  # noqa: E402
 
 # Of those in tests/engine/invariants.py, what needs no pretended world.
@@ -43,7 +43,7 @@ GONE = (
 
 def active() -> list[dict[str, Any]]:
     """Whatever has not ended, and the pid that holds it."""
-    rows = models.Operation.objects.filter(state__in=ACTIVE)
+    rows = models.Operation.objects.filter(state__in=ACTIVE_STATES)
     fields = ("id", "kind", "cluster_name", "owner", "fence", "crashes")
     return [
         {**row, "id": str(row["id"]), "pid": _pid(row["owner"])}

@@ -35,14 +35,14 @@ def test_a_file_that_it_cannot_read_is_moved_away_not_deleted(tmp_path):
     folder.mkdir(parents=True)
     (folder / "appendonly.aof").write_text("nonsense")
 
-    away = broker.set_aside(home)
+    away = broker.quarantine_data(home)
 
     assert not folder.exists()
     assert (away / "appendonly.aof").read_text() == "nonsense"
 
 
 def test_nothing_is_moved_when_there_is_nothing(tmp_path):
-    assert broker.set_aside(Home(tmp_path)) is None
+    assert broker.quarantine_data(Home(tmp_path)) is None
 
 
 def test_who_has_no_broker_yet_rings_where_nobody_listens(tmp_path):

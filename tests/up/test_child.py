@@ -6,12 +6,20 @@ import psutil
 import pytest
 
 from etcdpanel.up import child as children
-from etcdpanel.up.child import Child, Part, last_lines, python, rotate
+from etcdpanel.up.child import (
+    ChildProcess,
+    ProcessSpec,
+    last_lines,
+    python_command,
+    rotate_log,
+)
 from tests.up.panels import alive, until
 
 
 def part(tmp_path, code):
-    return Part("web", python("-c", code), tmp_path / "web.log", stop_seconds=5)
+    return ProcessSpec(
+        "web", python_command("-c", code), tmp_path / "web.log", stop_seconds=5
+    )
 
 
 @pytest.fixture
@@ -24,7 +32,7 @@ def still(monkeypatch):
 
 
 def test_the_first_restart_is_immediate_and_the_next_ones_wait_longer(tmp_path, still):
-    child = Child(part(tmp_path, "raise SystemExit(7)"))
+    child = ChildProcess(part(tmp_path, "raise SystemExit(7)"))
     waits = []
 
     for _ in range(4):
@@ -36,12 +44,12 @@ def test_the_first_restart_is_immediate_and_the_next_ones_wait_longer(tmp_path, 
 
 
 def test_no_wait_is_longer_than_ten_seconds():
-    assert max(children.DELAYS) == children.DELAYS[-1] == 10
+    assert max(children.RESTART_DELAYS) == children.RESTART_DELAYS[-1] == 10
 
 
 def test_who_lived_long_enough_is_started_again_at_once(tmp_path, monkeypatch):
-    monkeypatch.setattr(children, "SETTLED", 0.0)
-    child = Child(part(tmp_path, "pass"))
+    monkeypatch.setattr(children, "STABLE_SECONDS", 0.0)
+    child = ChildProcess(part(tmp_path, "pass"))
     child.crash_count = 5
 
     child.start()
@@ -52,7 +60,7 @@ def test_who_lived_long_enough_is_started_again_at_once(tmp_path, monkeypatch):
 
 @pytest.mark.usefixtures("still")
 def test_an_end_is_told_in_words(tmp_path):
-    child = Child(part(tmp_path, "import os; os.kill(os.getpid(), 9)"))
+    child = ChildProcess(part(tmp_path, "import os; os.kill(os.getpid(), 9)"))
     child.start()
 
     assert until(child.poll_exit).startswith("was killed by SIGKILL after 0 s")
@@ -64,7 +72,7 @@ def test_what_a_dead_child_left_in_its_group_ends_with_it(tmp_path):
         "p = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(600)']);"
         "print(p.pid, flush=True); raise SystemExit(1)"
     )
-    child = Child(part(tmp_path, code))
+    child = ChildProcess(part(tmp_path, code))
     child.start()
     until(lambda: child.process.poll() is not None)
     grandchild = int(child.spec.log.read_text().split()[0])
@@ -81,7 +89,7 @@ def test_members_in_a_session_of_their_own_outlive_the_worker(tmp_path):
         " start_new_session=True);"
         "print(p.pid, flush=True); import signal; signal.pause()"
     )
-    child = Child(part(tmp_path, code))
+    child = ChildProcess(part(tmp_path, code))
     child.start()
     member = psutil.Process(
         int(until(lambda: child.spec.log.exists() and child.spec.log.read_text()))
@@ -95,11 +103,11 @@ def test_members_in_a_session_of_their_own_outlive_the_worker(tmp_path):
 
 
 def test_a_log_keeps_one_older_piece(tmp_path, monkeypatch):
-    monkeypatch.setattr(children, "LARGEST_LOG", 10)
+    monkeypatch.setattr(children, "MAX_LOG_BYTES", 10)
     log = tmp_path / "web.log"
     log.write_text("0123456789")
 
-    rotate(log)
+    rotate_log(log)
 
     assert log.read_text() == ""
     assert (tmp_path / "web.log.1").read_text() == "0123456789"
@@ -114,7 +122,7 @@ def test_the_last_lines_of_a_log_leave_out_the_empty_ones(tmp_path):
 
 
 def test_a_child_is_in_a_session_of_its_own(tmp_path):
-    child = Child(part(tmp_path, "import signal; signal.pause()"))
+    child = ChildProcess(part(tmp_path, "import signal; signal.pause()"))
     child.start()
     session = os.getsid(child.pid)
     pid = child.pid

@@ -12,7 +12,7 @@ from django.core.management import get_commands
 from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel import __version__, overview
 from etcdpanel.home import ROOT
-from etcdpanel.utility import suggestions
+from etcdpanel.utility import suggest_commands
 from tests.offline import OFFLINE
 
 OWN = {name for name, app in get_commands().items() if app == "clusters"}
@@ -55,7 +55,7 @@ def test_help_names_each_command_of_the_panel_with_a_line(etcdpanel, tmp_path, w
 
 
 def test_each_command_has_its_place_and_its_summary():
-    grouped = overview.by_subject()
+    grouped = overview.group_by_subject()
 
     assert "Other commands" not in grouped
     assert all(all(commands.values()) for commands in grouped.values())
@@ -99,8 +99,8 @@ def test_an_unknown_command_is_answered_with_the_nearest(etcdpanel):
 def test_a_part_of_a_name_finds_those_that_have_it():
     names = ["create-store", "delete-store", "migrate"]
 
-    assert suggestions("store", names) == ["create-store", "delete-store"]
-    assert suggestions("xyz", names) == []
+    assert suggest_commands("store", names) == ["create-store", "delete-store"]
+    assert suggest_commands("xyz", names) == []
 
 
 def test_a_wrong_setting_is_one_sentence(etcdpanel):

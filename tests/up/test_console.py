@@ -1,6 +1,6 @@
 import io
 
-from etcdpanel.up.console import Progress, table
+from etcdpanel.up.console import ProgressBar, format_table
 
 
 class Terminal(io.StringIO):
@@ -10,7 +10,7 @@ class Terminal(io.StringIO):
 
 def test_on_a_terminal_one_line_is_drawn_again_and_again():
     terminal = Terminal()
-    progress = Progress(terminal)
+    progress = ProgressBar(terminal)
 
     progress.show(0, 2, "create network")
     progress.show(1, 2, "start demo-1")
@@ -23,7 +23,7 @@ def test_on_a_terminal_one_line_is_drawn_again_and_again():
 
 def test_elsewhere_each_change_is_a_line_and_no_change_is_none():
     pipe = io.StringIO()
-    progress = Progress(pipe)
+    progress = ProgressBar(pipe)
 
     progress.show(0, 2, "create network")
     progress.show(0, 2, "create network")
@@ -38,4 +38,4 @@ def test_elsewhere_each_change_is_a_line_and_no_change_is_none():
 def test_columns_are_as_wide_as_their_widest_cell():
     rows = [("NAME", "ID"), ("demo-1", "1f"), ("d", "2e")]
 
-    assert table(rows).splitlines() == ["NAME    ID", "demo-1  1f", "d       2e"]
+    assert format_table(rows).splitlines() == ["NAME    ID", "demo-1  1f", "d       2e"]

@@ -148,8 +148,8 @@ def test_processes_get_the_newest_release_if_it_soon_comes(
 
 def test_where_there_is_no_etcd_at_all_the_release_may_take_its_time():
     bare = {**FETCHING, "versions": [], "default_version": "3.7.4"}
-    assert demo.worth_fetching(FETCHING) == "3.7.4"
-    assert demo.worth_fetching(bare) == ""
+    assert demo.version_to_download(FETCHING) == "3.7.4"
+    assert demo.version_to_download(bare) == ""
 
 
 def test_what_fails_on_docker_is_tried_as_processes(capsys):
@@ -182,4 +182,4 @@ def test_it_waits_until_every_place_was_looked_at():
     door = Door()
     door.answers = [[{**DOCKER, "usable": None}, LOCAL], [DOCKER, LOCAL]]
 
-    assert demo.looked_at(door) == [DOCKER, LOCAL]
+    assert demo.wait_for_hosts(door) == [DOCKER, LOCAL]

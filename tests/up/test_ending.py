@@ -14,7 +14,7 @@ LONGEST = 0.5
 @pytest.fixture(autouse=True)
 def page(monkeypatch):
     page = bytearray(NOBODY)
-    monkeypatch.setattr(ending, "_page", page)
+    monkeypatch.setattr(ending, "_shared_state", page)
     return page
 
 
@@ -58,14 +58,14 @@ def test_who_does_not_end_is_waited_for_no_longer_than_that(monkeypatch, worker)
 
 
 def test_who_took_a_killed_childs_place_is_not_at_work(monkeypatch, page):
-    monkeypatch.setattr(ending.shutdown, "_asks", [])
+    monkeypatch.setattr(ending.shutdown, "_stop_checks", [])
     be_child(monkeypatch, 2)
     ending._begin_task()
-    ending._begin()
+    ending._init_child()
     assert bytes(page) == NOBODY
-    assert not ending.shutdown.is_asked()
+    assert not ending.shutdown.is_stop_requested()
     page[0] = True
-    assert ending.shutdown.is_asked()
+    assert ending.shutdown.is_stop_requested()
 
 
 def test_a_task_outside_of_a_pool_marks_nothing(monkeypatch, page):

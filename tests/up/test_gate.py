@@ -2,12 +2,12 @@ import os
 
 import pytest
 
-from etcdpanel.up.gate import VARIABLE, Gate, pass_through
+from etcdpanel.up.gate import GATE_VARIABLE, StartupGate, wait_for_gate
 
 
 @pytest.fixture
 def gate():
-    gate = Gate()
+    gate = StartupGate()
     yield gate
     gate.open()
     os.close(gate.readable)
@@ -15,8 +15,8 @@ def gate():
 
 def arrive(gate, monkeypatch):
     """As a child does: with its own copy of the descriptor."""
-    monkeypatch.setenv(VARIABLE, str(os.dup(gate.readable)))
-    pass_through()
+    monkeypatch.setenv(GATE_VARIABLE, str(os.dup(gate.readable)))
+    wait_for_gate()
 
 
 def test_who_comes_early_waits_until_it_opens(gate, monkeypatch):
@@ -41,6 +41,6 @@ def test_who_is_started_again_later_goes_through_at_once(gate, monkeypatch):
 
 
 def test_without_a_launcher_there_is_none(monkeypatch):
-    monkeypatch.delenv(VARIABLE, raising=False)
+    monkeypatch.delenv(GATE_VARIABLE, raising=False)
 
-    pass_through()
+    wait_for_gate()

@@ -1,16 +1,16 @@
 import stat
 from concurrent.futures import ThreadPoolExecutor
 
-from etcdpanel.home import Home, kept_secret, write_private
+from etcdpanel.home import Home, get_or_create_secret, write_private
 
 
 def test_a_secret_is_made_once_and_kept(tmp_path):
     path = tmp_path / "secret_key"
 
-    first = kept_secret(path)
+    first = get_or_create_secret(path)
 
     assert len(first) >= 50
-    assert kept_secret(path) == first
+    assert get_or_create_secret(path) == first
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
 
@@ -18,7 +18,7 @@ def test_processes_that_start_at_the_same_moment_share_one_secret(tmp_path):
     path = tmp_path / "secret_key"
 
     with ThreadPoolExecutor(8) as pool:
-        found = set(pool.map(lambda _: kept_secret(path), range(32)))
+        found = set(pool.map(lambda _: get_or_create_secret(path), range(32)))
 
     assert len(found) == 1
     assert [p.name for p in tmp_path.iterdir()] == ["secret_key"]

@@ -21,7 +21,7 @@ def test_a_checkout_keeps_its_data_beside_the_code(monkeypatch):
     monkeypatch.delenv("ETCDPANEL_HOME")
 
     assert home.from_environment().path == ROOT / "var"
-    assert installation.typed("stop") == "make stop"
+    assert installation.format_invocation("stop") == "make stop"
 
 
 @pytest.mark.usefixtures("package")
@@ -39,7 +39,7 @@ def test_a_package_keeps_them_with_the_users_data(monkeypatch, platform, data, f
     monkeypatch.setenv("XDG_DATA_HOME", data)
 
     assert home.from_environment().path == Path(folder)
-    assert installation.typed("stop") == "etcdpanel stop"
+    assert installation.format_invocation("stop") == "etcdpanel stop"
 
 
 @pytest.mark.usefixtures("package")

@@ -20,7 +20,7 @@ def left():
 
 
 def test_a_process_is_known_by_its_id_and_its_start(left):
-    found = list(leftovers.belonging(left.pid, time.time()))
+    found = list(leftovers.find_process_group(left.pid, time.time()))
 
     assert [process.pid for process in found] == [left.pid]
 
@@ -28,7 +28,7 @@ def test_a_process_is_known_by_its_id_and_its_start(left):
 def test_who_got_the_id_of_another_later_is_left_alone(left):
     an_hour_ago = time.time() - 3600
 
-    assert list(leftovers.belonging(left.pid, an_hour_ago)) == []
+    assert list(leftovers.find_process_group(left.pid, an_hour_ago)) == []
 
 
 def test_what_is_recorded_is_ended_and_the_record_removed(left, tmp_path, monkeypatch):

@@ -17,20 +17,20 @@ from etcdpanel.up.console import LaunchError
     ],
 )
 def test_the_address_is_one_that_a_browser_here_can_open(bind, address):
-    assert listener.address(bind, 8000) == address
+    assert listener.local_url(bind, 8000) == address
 
 
 def test_who_sits_at_the_machine_needs_no_tunnel(monkeypatch):
     monkeypatch.delenv("SSH_CONNECTION", raising=False)
 
-    assert listener.tunnel("127.0.0.1", 8000) == ""
+    assert listener.ssh_tunnel_command("127.0.0.1", 8000) == ""
 
 
 def test_who_came_by_ssh_gets_the_line_that_brings_the_panel_to_them(monkeypatch):
     monkeypatch.setenv("SSH_CONNECTION", "192.0.2.9 50000 192.0.2.1 22")
     monkeypatch.setenv("USER", "ana")
 
-    line = listener.tunnel("127.0.0.1", 8000)
+    line = listener.ssh_tunnel_command("127.0.0.1", 8000)
 
     assert line == "ssh -L 8000:127.0.0.1:8000 ana@192.0.2.1"
 

@@ -21,7 +21,7 @@ def substitute(monkeypatch):
     monkeypatch.setattr(
         lookout.subprocess, "Popen", lambda _, **how: start(command, **how)
     )
-    substitute = lookout.Substitute()
+    substitute = lookout.FallbackProcess()
     yield substitute
     substitute.stop()
 
@@ -30,12 +30,12 @@ def substitute(monkeypatch):
 def silent(monkeypatch, substitute, tmp_path):
     """A lookout that can ring nobody."""
     monkeypatch.setenv("ETCDPANEL_HOME", str(tmp_path))
-    monkeypatch.setattr(lookout, "broker_answers", lambda: False)
-    monkeypatch.setattr(lookout.tasks, "ring_operations", lambda: None)
-    monkeypatch.setattr(lookout.tasks, "ring_questions", lambda: None)
+    monkeypatch.setattr(lookout, "is_broker_reachable", lambda: False)
+    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
+    monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
     monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: False)
-    monkeypatch.setattr(lookout, "LOOK_AROUND_EVERY", 0.0)
-    looking = lookout.Lookout(2)
+    monkeypatch.setattr(lookout, "SLOW_POLL_SECONDS", 0.0)
+    looking = lookout.WorkPoller(2)
     looking._fallback = substitute
     return looking
 
@@ -47,7 +47,7 @@ def no_broker():
 def test_a_broker_that_nobody_runs_does_not_answer(monkeypatch):
     monkeypatch.setattr(lookout.app.conf, "broker_url", DEAD)
     monkeypatch.setattr(lookout.app.conf, "broker_write_url", DEAD)
-    assert not lookout.broker_answers()
+    assert not lookout.is_broker_reachable()
 
 
 def test_there_is_one_substitute_and_it_goes_when_it_is_told(substitute):
@@ -63,7 +63,7 @@ def test_there_is_one_substitute_and_it_goes_when_it_is_told(substitute):
 def test_without_a_broker_a_substitute_works_and_the_worker_counts_as_alive(
     silent, substitute, monkeypatch, tmp_path
 ):
-    monkeypatch.setattr(lookout.tasks, "watch_all", no_broker)
+    monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
     (tmp_path / "run").mkdir()
     silent.start()
     pulse = home.from_environment().worker_heartbeat
@@ -75,14 +75,14 @@ def test_without_a_broker_a_substitute_works_and_the_worker_counts_as_alive(
 
 def test_the_substitute_goes_when_the_broker_is_back(silent, substitute, monkeypatch):
     rung = []
-    monkeypatch.setattr(lookout.tasks, "watch_all", no_broker)
-    monkeypatch.setattr(lookout.tasks, "ring_operations", lambda: rung.append(1))
+    monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
+    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: rung.append(1))
     monkeypatch.setattr(lookout.connection, "close", lambda: None)
-    monkeypatch.setattr(lookout, "SUBSTITUTE_STAYS", 0.0)
+    monkeypatch.setattr(lookout, "FALLBACK_MIN_SECONDS", 0.0)
     silent.start()
     until(lambda: substitute.is_running)
     assert len(rung) == 1  # the first look, before anybody knew
-    monkeypatch.setattr(lookout, "broker_answers", lambda: True)
+    monkeypatch.setattr(lookout, "is_broker_reachable", lambda: True)
     until(lambda: len(rung) > 1)
     assert not substitute.is_running
     silent.stop()
@@ -92,10 +92,10 @@ def test_the_substitute_goes_when_the_broker_is_back(silent, substitute, monkeyp
 def overdue(silent, monkeypatch):
     """Nobody has looked for long; what is rung for."""
     rung = []
-    monkeypatch.setattr(lookout.tasks, "ring_operations", lambda: None)
-    monkeypatch.setattr(lookout.tasks, "ring_questions", lambda: None)
+    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
+    monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
     monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: True)
-    monkeypatch.setattr(lookout.tasks, "watch_all", lambda: rung.append(1))
+    monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", lambda: rung.append(1))
     return rung
 
 
@@ -107,14 +107,14 @@ def test_a_look_that_is_overdue_is_rung_for_once(silent, overdue, substitute):
 
 
 def test_what_nobody_takes_a_substitute_does(silent, overdue, substitute, monkeypatch):
-    monkeypatch.setattr(lookout, "PATIENCE", 0.0)
+    monkeypatch.setattr(lookout, "PICKUP_TIMEOUT_SECONDS", 0.0)
     silent._poll()
     silent._poll()
     assert substitute.is_running
 
 
 def test_a_look_that_came_is_not_in_vain(silent, overdue, substitute, monkeypatch):
-    monkeypatch.setattr(lookout, "PATIENCE", 0.0)
+    monkeypatch.setattr(lookout, "PICKUP_TIMEOUT_SECONDS", 0.0)
     for late in (True, False, True):
         monkeypatch.setattr(lookout.tasks, "is_overdue", lambda late=late: late)
         silent._poll()
@@ -147,7 +147,7 @@ def test_a_child_is_forked_between_two_looks_with_no_database_open(monkeypatch):
         happened.append("forked")
         os.waitpid(child, 0)
 
-    threads = [threading.Thread(target=lookout.look_alone, args=[look])]
+    threads = [threading.Thread(target=lookout.run_without_forking, args=[look])]
     threads[0].start()
     assert looks.wait(60)
     threads.append(threading.Thread(target=fork))
@@ -162,5 +162,5 @@ def test_a_child_is_forked_between_two_looks_with_no_database_open(monkeypatch):
 
 def test_a_child_that_was_forked_may_look_itself():
     if not (child := os.fork()):
-        os._exit(0 if lookout._looking.acquire(timeout=10) else 1)
+        os._exit(0 if lookout._fork_lock.acquire(timeout=10) else 1)
     assert os.waitpid(child, 0)[1] == 0

@@ -10,8 +10,8 @@ import threading
 import psutil
 import pytest
 
-from etcdpanel.up.listener import PORT_TAKEN
-from etcdpanel.up.lock import ANOTHER_PANEL
+from etcdpanel.up.listener import EXIT_PORT_TAKEN
+from etcdpanel.up.lock import EXIT_ALREADY_RUNNING
 from tests.up.panels import alive, until
 
 pytestmark = pytest.mark.xdist_group("panel")
@@ -62,7 +62,7 @@ def test_its_parent_has_not_loaded_django(panel):
 def test_a_second_panel_on_its_home_is_refused_with_pid_and_address(panel):
     second = panel.command("run")
 
-    assert second.returncode == ANOTHER_PANEL
+    assert second.returncode == EXIT_ALREADY_RUNNING
     assert f"pid {panel.process.pid}, http://127.0.0.1:{panel.port}" in second.stderr
     assert panel.ask("/healthz")[0] == 200
 
@@ -72,7 +72,7 @@ def test_a_panel_of_another_home_is_told_who_has_the_port(panel, stranger):
 
     refused = stranger.command("run")
 
-    assert refused.returncode == PORT_TAKEN
+    assert refused.returncode == EXIT_PORT_TAKEN
     assert f"Port {panel.port} on 127.0.0.1 is taken by pid" in refused.stderr
     assert f"ETCDPANEL_PORT={panel.port + 1}" in refused.stderr
 

@@ -10,7 +10,7 @@ from django.core.exceptions import ImproperlyConfigured
 
 from etcdpanel import database, env, settings
 from etcdpanel.home import ROOT
-from etcdpanel.up.console import BAD_SETTING
+from etcdpanel.up.console import EXIT_BAD_SETTING
 from tests import parts
 from tests.offline import OFFLINE, SIMULATED
 
@@ -239,6 +239,6 @@ def test_a_wrong_setting_stops_the_start_with_one_sentence(
 
     done = stranger.command("run")
 
-    assert done.returncode == BAD_SETTING
+    assert done.returncode == EXIT_BAD_SETTING
     assert done.stderr.startswith(sentence)
     assert len(done.stderr.splitlines()) == 1

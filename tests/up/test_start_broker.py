@@ -7,10 +7,10 @@ import pytest
 
 from etcdpanel.home import Home
 from etcdpanel.up import broker, parts, run
-from etcdpanel.up.child import Part
+from etcdpanel.up.child import ProcessSpec
 from etcdpanel.up.console import LaunchError
 from etcdpanel.up.supervisor import Supervisor
-from etcdpanel.up.wake import STOPS, Wake
+from etcdpanel.up.wake import STOP_SIGNALS, WakeupPipe
 from tests.ports import free_port
 
 
@@ -27,9 +27,11 @@ def launch(home, monkeypatch):
     """As far as the broker needs one; its handlers are this process's: they are given
     back."""
     monkeypatch.setattr(run, "BROKER_SECONDS", 0.5)
-    before = {number: signal.getsignal(number) for number in (*STOPS, signal.SIGCHLD)}
-    launch = run.Launch.__new__(run.Launch)
-    launch.home, launch.wake = home, Wake()
+    before = {
+        number: signal.getsignal(number) for number in (*STOP_SIGNALS, signal.SIGCHLD)
+    }
+    launch = run.Launcher.__new__(run.Launcher)
+    launch.home, launch.wake = home, WakeupPipe()
     launch.supervisor = Supervisor(home, launch.wake)
     yield launch
     for child in launch.supervisor.children.values():
@@ -44,23 +46,23 @@ def launch(home, monkeypatch):
 @pytest.fixture
 def first_fails(monkeypatch):
     """As when its port was taken meanwhile; the second is given its usual time."""
-    usual, seconds, tries = parts.broker_part, 10.0, []
+    usual, seconds, tries = parts.broker_spec, 10.0, []
 
     def broker_part(home):
         part = usual(home)
         tries.append(part)
         if len(tries) == 1:
-            return Part(part.name, ("false",), part.log, part.stop_seconds)
+            return ProcessSpec(part.name, ("false",), part.log, part.stop_seconds)
         monkeypatch.setattr(run, "BROKER_SECONDS", seconds)
         return part
 
-    monkeypatch.setattr(parts, "broker_part", broker_part)
+    monkeypatch.setattr(parts, "broker_spec", broker_part)
 
 
 @pytest.mark.usefixtures("first_fails")
 def test_a_second_one_that_answers_is_enough(launch, capsys):
     launch.start_broker()
-    assert broker.answers(launch.home)
+    assert broker.is_ready(launch.home)
     assert "it was moved" not in capsys.readouterr().err
 
 
@@ -68,15 +70,15 @@ def test_a_second_one_that_answers_is_enough(launch, capsys):
 def test_a_file_that_was_moved_for_it_is_told_of(launch, capsys):
     (launch.home.broker / "appendonlydir").mkdir()
     launch.start_broker()
-    assert broker.answers(launch.home)
+    assert broker.is_ready(launch.home)
     assert "it was moved to" in capsys.readouterr().err
 
 
 def test_a_second_one_that_does_not_answer_either_is_an_error(launch, monkeypatch):
     def broker_part(home):
-        return Part("broker", ("false",), home.logs / "broker.log", 5)
+        return ProcessSpec("broker", ("false",), home.logs / "broker.log", 5)
 
-    monkeypatch.setattr(parts, "broker_part", broker_part)
+    monkeypatch.setattr(parts, "broker_spec", broker_part)
     (launch.home.broker / "password").write_text("none")
     with pytest.raises(LaunchError, match="The embedded broker did not start"):
         launch.start_broker()

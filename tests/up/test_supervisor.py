@@ -9,9 +9,9 @@ import pytest
 from etcdpanel.home import Home
 from etcdpanel.up import child as children
 from etcdpanel.up import records, supervisor
-from etcdpanel.up.child import Part, python
-from etcdpanel.up.supervisor import SILENCE, Pulse, Supervisor
-from etcdpanel.up.wake import STOPS, Wake
+from etcdpanel.up.child import ProcessSpec, python_command
+from etcdpanel.up.supervisor import HEARTBEAT_TIMEOUT, HeartbeatMonitor, Supervisor
+from etcdpanel.up.wake import STOP_SIGNALS, WakeupPipe
 from tests.up.panels import alive, until
 
 SLEEPS = "import time; time.sleep(600)"
@@ -25,8 +25,10 @@ STUBBORN = (
 @pytest.fixture
 def wake():
     """Its handlers are this process's: they are given back."""
-    before = {number: signal.getsignal(number) for number in (*STOPS, signal.SIGCHLD)}
-    wake = Wake()
+    before = {
+        number: signal.getsignal(number) for number in (*STOP_SIGNALS, signal.SIGCHLD)
+    }
+    wake = WakeupPipe()
     yield wake
     signal.set_wakeup_fd(-1)
     for number, handler in before.items():
@@ -61,7 +63,9 @@ def clock(monkeypatch):
 
 
 def part(home, name, code=SLEEPS, stop_seconds=30.0):
-    return Part(name, python("-c", code), home.logs / f"{name}.log", stop_seconds)
+    return ProcessSpec(
+        name, python_command("-c", code), home.logs / f"{name}.log", stop_seconds
+    )
 
 
 def test_a_worker_that_takes_no_message_is_replaced(clock, parent, home):
@@ -69,7 +73,7 @@ def test_a_worker_that_takes_no_message_is_replaced(clock, parent, home):
     parent.start(part(home, "beat"))
     silent = parent.children["worker"].pid
 
-    clock.now += SILENCE + 1
+    clock.now += HEARTBEAT_TIMEOUT + 1
     parent.check_children()
 
     assert parent.children["worker"].pid not in {0, silent}
@@ -82,7 +86,7 @@ def test_a_worker_that_takes_messages_is_left_alone(clock, parent, home):
     busy = parent.children["worker"].pid
 
     for _ in range(4):
-        clock.now += SILENCE * 0.6
+        clock.now += HEARTBEAT_TIMEOUT * 0.6
         home.worker_heartbeat.touch()
         os.utime(home.worker_heartbeat, ns=(0, time.monotonic_ns()))
         parent.check_children()
@@ -94,14 +98,14 @@ def test_a_worker_is_not_blamed_while_nobody_sends_anything(clock, parent, home)
     parent.start(part(home, "worker"))
     idle = parent.children["worker"].pid
 
-    clock.now += SILENCE + 1
+    clock.now += HEARTBEAT_TIMEOUT + 1
     parent.check_children()
 
     assert parent.children["worker"].pid == idle
 
 
 def test_a_clock_that_jumps_makes_no_worker_silent(tmp_path):
-    pulse = Pulse(tmp_path / "worker_pulse")
+    pulse = HeartbeatMonitor(tmp_path / "worker_pulse")
     pulse.path.touch()
     os.utime(pulse.path, (0, 0))
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from clusters.core.concern import Code, Concern
+from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.health import MemberStatus
-from clusters.core.reached import Reached
+from clusters.core.reached import RevisionWatermark
 from clusters.core.releases import NEWEST
 from clusters.core.text import say
-from clusters.core.verdict import verdict
+from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from tests import builders
 from tests.web.test_clusters import watched
@@ -272,9 +272,9 @@ def test_another_id_is_accepted_on_the_page_that_shows_it(visitor, docker):
 @pytest.mark.parametrize("serving", [3, 1])
 def test_older_data_are_accepted_where_the_page_tells_of_them(visitor, docker, serving):
     cluster = builders.cluster_row("demo", etcd_id="123")
-    fell = Reached(revision=4711, fell_to=12)
-    anew = Concern(code=Code.DATA_RESET, what=say("They went back."))
-    judged = verdict(builders.members_now(["started"] * 3, serving), (anew,))
+    fell = RevisionWatermark(revision=4711, fell_to=12)
+    anew = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
+    judged = summarize_health(builders.members_now(["started"] * 3, serving), (anew,))
     facts = judged.as_json() | fell.as_facts()
     Observation.keep(judged.state, facts, cluster=cluster)
     shown = visitor.get("/clusters/demo/")
@@ -292,14 +292,16 @@ def test_what_threatens_a_cluster_stands_on_its_page_with_what_mends_it(
     visitor, docker
 ):
     cluster = builders.cluster_row("demo")
-    full = Concern(
-        code=Code.NO_SPACE,
+    full = HealthIssue(
+        code=IssueCode.NO_SPACE,
         what=say("No writes: the database is full."),
         do=say("Make room."),
         commands=("etcdctl defrag", "etcdctl alarm disarm"),
     )
-    login = Concern(code=Code.AUTH_ON, what=say("There is a login."), is_threat=False)
-    judged = verdict(builders.members_now(["started"] * 3, 3), (full, login))
+    login = HealthIssue(
+        code=IssueCode.AUTH_ON, what=say("There is a login."), is_threat=False
+    )
+    judged = summarize_health(builders.members_now(["started"] * 3, 3), (full, login))
     Observation.keep(judged.state, judged.as_json() | {"serving": 3}, cluster=cluster)
     page = visitor.get("/clusters/demo/")
     root = page.root

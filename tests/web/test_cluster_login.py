@@ -3,12 +3,12 @@
 import pytest
 
 from clusters.core.health import ClusterState
-from clusters.core.login import Login
-from clusters.core.login_concerns import login_concerns
+from clusters.core.login import EtcdLogin
+from clusters.core.login_concerns import find_auth_issues
 from clusters.core.text import quote
-from clusters.core.verdict import verdict
+from clusters.core.verdict import summarize_health
 from clusters.models import Cluster, LoginTrial, Observation, Restriction
-from clusters.models.cluster_login import seal_login
+from clusters.models.cluster_login import encrypt_login
 from tests import builders
 from tests.core.test_concerns import each
 from tests.web.conftest import Visitor
@@ -33,7 +33,7 @@ def worker(monkeypatch):
                 sealed = LoginTrial.objects.get(pk=trial_id).sealed_login
                 Cluster.objects.update(sealed_login=sealed)
 
-        monkeypatch.setattr("clusters.actions.logins.ring_login", settle)
+        monkeypatch.setattr("clusters.actions.logins.enqueue_credentials_test", settle)
 
     return ends
 
@@ -45,8 +45,8 @@ def refused(code, text, *, is_away=False):
 
 def observe(cluster, **said):
     has_login = "is_authenticated" in said
-    notes = tuple(login_concerns(each(**said), has_login=has_login, is_lost=False))
-    judged = verdict(builders.members_now(["started"] * 3, 3), notes)
+    notes = tuple(find_auth_issues(each(**said), has_login=has_login, is_lost=False))
+    judged = summarize_health(builders.members_now(["started"] * 3, 3), notes)
     assert judged.state == ClusterState.HEALTHY
     Observation.keep(judged.state, judged.as_json(), cluster=cluster)
 
@@ -74,7 +74,7 @@ def test_a_login_that_etcd_takes_is_kept(visitor, worker):
     assert page.redirect_url == SECURITY
     assert "connects to a as root" in visitor.get(SECURITY).text
     assert "hunter2" not in visitor.get(PATH).html
-    assert Cluster.objects.get().login == Login(user="root", password="hunter2")
+    assert Cluster.objects.get().login == EtcdLogin(user="root", password="hunter2")
 
 
 def test_what_is_wrong_stands_beside_its_field(visitor, worker):
@@ -101,7 +101,9 @@ def test_one_that_nobody_can_try_has_to_be_accepted(visitor, worker):
 
 
 def test_one_whose_key_is_lost_is_told_and_forgotten(ann, cluster, settings):
-    Cluster.objects.update(sealed_login=seal_login(Login(user="root", password="b")))
+    Cluster.objects.update(
+        sealed_login=encrypt_login(EtcdLogin(user="root", password="b"))
+    )
     settings.SECRET_KEY = "another key" * 9
     visitor = Visitor(ann)
     assert "secret key has changed" in visitor.get(PATH).text

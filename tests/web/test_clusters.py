@@ -3,12 +3,12 @@
 import pytest
 from django.utils import timezone
 
-from clusters.core.brief import brief
+from clusters.core.brief import build_health_brief
 from clusters.core.health import MemberStatus
 from clusters.core.text import say
-from clusters.core.verdict import verdict
+from clusters.core.verdict import summarize_health
 from clusters.models import Observation
-from clusters.queries.verdicts import STALE
+from clusters.queries.verdicts import STALE_AFTER
 from tests import builders
 from tests.web.conftest import Page, Visitor
 
@@ -17,8 +17,8 @@ STARTED = MemberStatus.STARTED
 
 def watched(cluster, statuses, serving):
     members = builders.members_now(statuses, serving)
-    judged = verdict(members)
-    short = brief(judged, members, (), restarts=False)
+    judged = summarize_health(members)
+    short = build_health_brief(judged, members, (), restarts=False)
     facts = judged.as_json() | {"serving": serving, "brief": short.as_json()}
     Observation.keep(judged.state, facts | {"db_size": 20_480}, cluster=cluster)
 
@@ -102,7 +102,7 @@ def test_without_a_worker_the_list_says_so_once(visitor, docker):
         cluster = builders.cluster_row(name, first_port=20_000 + 20 * number)
         watched(cluster, [STARTED] * 3, 3)
     assert "worker" not in visitor.get("/").text
-    Observation.objects.update(seen_at=timezone.now() - 2 * STALE)
+    Observation.objects.update(seen_at=timezone.now() - 2 * STALE_AFTER)
     page = visitor.get("/")
     assert page.text.count("Check that the panel's worker is running.") == 1
     for name in ("red", "blue", "green"):

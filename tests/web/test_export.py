@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.meeting import Ticket
+from clusters.core.meeting import DiscoveryConfig
 from clusters.queries.exports import FORMATS
 from tests import builders
 from tests.web import discovering
@@ -67,7 +67,7 @@ def test_a_cluster_that_is_not_there_has_no_export(visitor):
 def test_a_cluster_that_met_by_a_store_shows_its_ticket(visitor):
     discovering.managed()
     url = "http://etcd-discovery:2379/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257"
-    ticket = Ticket(store="etcd-discovery", url=url, is_own=True)
+    ticket = DiscoveryConfig(store="etcd-discovery", url=url, is_own=True)
     builders.cluster_row(
         "orders",
         bootstrap="discovery_v2",
@@ -83,7 +83,9 @@ def test_a_cluster_that_met_by_a_store_shows_its_ticket(visitor):
 
 
 def test_a_cluster_that_met_by_a_zone_shows_its_lines(visitor):
-    ticket = Ticket(domain="etcd.example.com", dns="external", subnet="10.9.8.0/24")
+    ticket = DiscoveryConfig(
+        domain="etcd.example.com", dns="external", subnet="10.9.8.0/24"
+    )
     row = builders.cluster_row(
         "zoned", bootstrap="dns_srv", ticket=ticket.as_json(), first_port=22_000
     )

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.actions.users import restrict
+from clusters.actions.users import set_viewer
 from clusters.models import Restriction
 from tests.web.conftest import Visitor
 from tests.web.test_markup import addresses  # noqa: F401 (a fixture)
@@ -13,7 +13,7 @@ MAY_SEND = ("/i18n/", "/theme/", "/accounts/", "/account/")
 
 @pytest.fixture
 def looker(ann):
-    restrict(ann, looks=True)
+    set_viewer(ann, looks=True)
     return Visitor(ann)
 
 

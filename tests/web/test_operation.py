@@ -9,7 +9,7 @@ from django.utils import timezone
 from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
 from clusters.models import Cluster, Event, Operation, StepRecord
-from clusters.models.event import Line
+from clusters.models.event import LogLine
 from tests import builders
 from tests.web import discovering
 from tests.web.conftest import Page
@@ -32,7 +32,7 @@ def log(operation, *lines, level="info"):
     operation.refresh_from_db()
     operation.last_event += len(lines)
     operation.save(update_fields=["last_event"])
-    written = [Line(code="c", text=say(text), level=level) for text in lines]
+    written = [LogLine(code="c", text=say(text), level=level) for text in lines]
     Event.write(operation.pk, operation.last_event, written)
 
 

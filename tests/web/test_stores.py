@@ -133,7 +133,7 @@ def test_a_token_that_was_just_made_is_shown_with_a_copy_button(visitor):
 
 
 def test_a_token_that_no_worker_made_is_said_to_be_missing(visitor, monkeypatch):
-    monkeypatch.setattr("clusters.actions.discovery_tokens.LONGEST_WAIT", 0.05)
+    monkeypatch.setattr("clusters.actions.discovery_tokens.MAX_WAIT_SECONDS", 0.05)
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/token/", size="3")
     assert page.status >= 400

@@ -12,7 +12,7 @@ from clusters.core.plan import StepKind
 from clusters.core.releases import ADVISORIES
 from clusters.core.spec import BootstrapMode, HostKind, Role
 from clusters.models.discovery_token import TokenState
-from clusters.models.operation import Kind, State, Via
+from clusters.models.operation import OperationKind, OperationState, Via
 from clusters.models.step import StepState
 from clusters.queries.exports import FORMATS
 from clusters.queries.operations import PAUSED
@@ -29,9 +29,9 @@ from clusters.web import tags, timeline, words
         (words.CHECK, FindingLevel),
         (words.HOST, HostKind),
         (words.ROLE, Role),
-        (OPERATIONS, Kind),
+        (OPERATIONS, OperationKind),
         (words.STEP_TITLES, StepKind),
-        (words.DOORS, Via),
+        (words.INTERFACES, Via),
         (words.MODE_TITLES, BootstrapMode),
         (words.MODE_SENTENCES, BootstrapMode),
         (words.PROTOCOL_SENTENCES, StoreProtocol),
@@ -47,7 +47,7 @@ def test_every_form_of_an_export_has_its_title_and_its_sentence():
 
 
 def test_every_state_of_an_operation_has_its_word_and_so_has_a_paused_one():
-    assert set(words.OPERATION) == {*State.values, PAUSED}
+    assert set(words.OPERATION) == {*OperationState.values, PAUSED}
 
 
 def test_every_state_of_a_token_has_its_word_and_so_has_an_expired_one():
@@ -55,13 +55,14 @@ def test_every_state_of_a_token_has_its_word_and_so_has_an_expired_one():
 
 
 def test_every_known_advisory_has_a_short_mark():
-    assert {advisory.code for advisory in ADVISORIES} <= set(words.MARKS)
+    assert {advisory.code for advisory in ADVISORIES} <= set(words.ADVISORIES)
 
 
 def test_what_is_not_known_is_shown_by_its_own_name():
-    assert words.look(words.STEP, "very_new").word == "very new"
+    assert words.get_style(words.STEP, "very_new").word == "very new"
     assert (
-        words.titled(words.STEP_TITLES, "move_member", "etcd1") == "move member etcd1"
+        words.format_title(words.STEP_TITLES, "move_member", "etcd1")
+        == "move member etcd1"
     )
 
 
@@ -76,7 +77,7 @@ def test_what_is_not_known_is_shown_by_its_own_name():
     ],
 )
 def test_an_age_is_one_number_and_its_unit(seconds, words):
-    assert tags.age_in_words(timedelta(seconds=seconds)) == words
+    assert tags.format_age(timedelta(seconds=seconds)) == words
 
 
 @pytest.mark.parametrize(
@@ -91,7 +92,7 @@ def test_an_age_is_one_number_and_its_unit(seconds, words):
     ],
 )
 def test_a_duration_is_exact_while_it_is_short(seconds, words):
-    assert tags.exact(seconds) == words
+    assert tags.format_exact_duration(seconds) == words
 
 
 def test_the_time_of_a_line_has_milliseconds():

@@ -1,12 +1,12 @@
 """The request to adopt the running members."""
 
-from clusters.api.fields import StrictSerializer, Text
+from clusters.api.fields import StrictCharField, StrictSerializer
 
 
 class AdoptBody(StrictSerializer):
     """The differences to adopt."""
 
-    fingerprint = Text(
+    fingerprint = StrictCharField(
         default="",
         allow_blank=True,
         max_length=16,

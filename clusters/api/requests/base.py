@@ -5,8 +5,8 @@ from rest_framework import serializers
 from clusters.api.fields import StrictSerializer
 
 PAGE_SIZE = 50
-LARGEST_PAGE = 200
-LARGEST_NUMBER = 2**31 - 1
+MAX_PAGE_SIZE = 200
+MAX_INTEGER = 2**31 - 1
 
 
 class NoQuery(StrictSerializer):
@@ -19,6 +19,6 @@ class PageQuery(StrictSerializer):
     limit = serializers.IntegerField(
         default=PAGE_SIZE,
         min_value=1,
-        max_value=LARGEST_PAGE,
+        max_value=MAX_PAGE_SIZE,
         help_text="Maximum number of results per page.",
     )

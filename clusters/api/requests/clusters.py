@@ -7,17 +7,17 @@ from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail, ValidationError
 
 from clusters.api.fields import (
-    Duration,
-    Flag,
-    Options,
-    OptionValue,
+    OptionsField,
+    OptionValueField,
+    StrictBooleanField,
+    StrictCharField,
+    StrictIntegerField,
     StrictSerializer,
-    Text,
-    Texts,
-    Whole,
+    StringListField,
+    UnitDurationField,
     body_fields,
 )
-from clusters.api.requests.base import LARGEST_NUMBER, PageQuery
+from clusters.api.requests.base import MAX_INTEGER, PageQuery
 from clusters.api.requests.discovery import DiscoveryBody
 from clusters.api.requests.members import ContainerBody
 from clusters.core.container_settings import SETTINGS
@@ -30,8 +30,8 @@ from clusters.core.request_fields import CLUSTER_FIELDS
 class CreateBody(StrictSerializer):
     """The configuration of a new cluster. The panel chooses what you leave out."""
 
-    options = Options(
-        child=OptionValue(),
+    options = OptionsField(
+        child=OptionValueField(),
         default=dict,
         help_text="Other etcd flags by name, such as heartbeat_interval.",
     )
@@ -51,47 +51,47 @@ class CreateBody(StrictSerializer):
         return ClusterRequest.from_json(self.validated_data)
 
 
-_OF_THE_PANEL = {"hands_off", "replace_after", "free_space_days"}
-OF_THE_MEMBERS = {"options", *SETTINGS}
+_AUTOMATION_FIELDS = {"hands_off", "replace_after", "free_space_days"}
+MEMBER_SETTING_FIELDS = {"options", *SETTINGS}
 
 
 class ChangeBody(ContainerBody):
     """Changes to etcd options and container settings, or to automatic maintenance."""
 
-    options = Options(
-        child=OptionValue(allow_null=True),
+    options = OptionsField(
+        child=OptionValueField(allow_null=True),
         required=False,
         help_text="etcd options to change, by name; null resets one to etcd's default. "
         "Members restart one at a time. Cannot be combined with automatic maintenance "
         "settings.",
     )
-    accept = Texts(
+    accept = StringListField(
         required=False, help_text="With options: codes of warnings to accept."
     )
-    confirm = Text(
+    confirm = StrictCharField(
         required=False,
         allow_blank=True,
         help_text="With options: the cluster's name, if you accept breaks_quorum.",
     )
 
-    hands_off = Flag(
+    hands_off = StrictBooleanField(
         required=False, help_text="True: pause automatic repair. False: resume it."
     )
-    replace_after = Duration(
+    replace_after = UnitDurationField(
         unit=MINUTE,
         required=False,
         allow_null=True,
         help_text="Minutes after which the panel replaces a lost member automatically, "
         "at most 1440, or a duration such as 2h. Null: only on request.",
     )
-    free_space_days = Duration(
+    free_space_days = UnitDurationField(
         unit=DAY,
         required=False,
         allow_null=True,
         help_text="Days between automatic compaction and defragmentation runs, at most "
         "365, or a duration such as 2w. Null: only on request.",
     )
-    generation = Whole(
+    generation = StrictIntegerField(
         required=False,
         min_value=0,
         help_text="The generation you last read. The request is refused if it has "
@@ -105,11 +105,11 @@ class ChangeBody(ContainerBody):
                 {"hands_off": [ErrorDetail(str(required), "required")]}
             )
         extra = sorted(attrs.keys() & {"accept", "confirm"})
-        if extra and not attrs.keys() & OF_THE_MEMBERS:
+        if extra and not attrs.keys() & MEMBER_SETTING_FIELDS:
             lone = ErrorDetail(str(_("Only together with options.")), "without_options")
             raise ValidationError({name: [lone] for name in extra})
-        asked = sorted(attrs.keys() & OF_THE_MEMBERS)
-        if asked and attrs.keys() & _OF_THE_PANEL:
+        asked = sorted(attrs.keys() & MEMBER_SETTING_FIELDS)
+        if asked and attrs.keys() & _AUTOMATION_FIELDS:
             alone = ErrorDetail(
                 str(_("Change the options in a request of their own.")), "not_alone"
             )
@@ -120,7 +120,7 @@ class ChangeBody(ContainerBody):
 class AcceptIdBody(StrictSerializer):
     """The cluster ID to accept."""
 
-    cluster_id = Text(
+    cluster_id = StrictCharField(
         default="",
         allow_blank=True,
         max_length=16,
@@ -149,7 +149,7 @@ class DeleteQuery(StrictSerializer):
     generation = serializers.IntegerField(
         required=False,
         min_value=0,
-        max_value=LARGEST_NUMBER,
+        max_value=MAX_INTEGER,
         help_text="The generation you last read. The request is refused if it has "
         "changed since.",
     )

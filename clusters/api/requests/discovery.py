@@ -8,10 +8,10 @@ from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail
 
 from clusters.api.fields import (
-    Flag,
+    StrictBooleanField,
+    StrictCharField,
+    StrictIntegerField,
     StrictSerializer,
-    Text,
-    Whole,
     body_fields,
 )
 from clusters.api.requests.base import PageQuery
@@ -49,7 +49,7 @@ class StoreBody(StrictSerializer):
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
         given = {name for name, value in self.initial_data.items() if value}
-        wrong = dict(_mixed(given))
+        wrong = dict(_mixed_field_errors(given))
         if wrong:
             raise serializers.ValidationError(wrong)
         return attrs
@@ -63,7 +63,7 @@ class StoreBody(StrictSerializer):
         )
 
 
-def _mixed(given: set[str]) -> Iterator[tuple[str, ErrorDetail]]:
+def _mixed_field_errors(given: set[str]) -> Iterator[tuple[str, ErrorDetail]]:
     """What does not go with the rest: a store is run by the panel or it is not."""
     external = [name for name in _EXTERNAL if name in given]
     if not external:
@@ -80,7 +80,7 @@ def _mixed(given: set[str]) -> Iterator[tuple[str, ErrorDetail]]:
 class StoreChangeBody(StrictSerializer):
     """Changes to a discovery store."""
 
-    anonymous = Flag(
+    anonymous = StrictBooleanField(
         help_text="Anyone who reaches the panel can get tokens through /new."
     )
 
@@ -125,9 +125,9 @@ class NewQuery(StrictSerializer):
 class TokenBody(StrictSerializer):
     """A new token in a store that the panel runs."""
 
-    store = Text(
+    store = StrictCharField(
         default="",
         allow_blank=True,
         help_text="Name of the store. Empty: any v2 discovery store.",
     )
-    size = Whole(default=3, help_text="Number of voting members.")
+    size = StrictIntegerField(default=3, help_text="Number of voting members.")

@@ -5,19 +5,19 @@ from typing import Any
 from rest_framework import serializers
 
 from clusters.api.fields import (
-    LONGEST_LABEL,
-    Options,
-    OptionValue,
+    MAX_LABEL_LENGTH,
+    OptionsField,
+    OptionValueField,
+    StrictCharField,
+    StrictIntegerField,
     StrictSerializer,
-    Text,
-    Texts,
-    Whole,
+    StringListField,
     body_fields,
 )
-from clusters.api.requests.base import LARGEST_NUMBER
+from clusters.api.requests.base import MAX_INTEGER
 from clusters.core.container_settings import SETTINGS
 from clusters.core.members.declaration import ClusterAction
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 
 _GENERATION = (
     "The generation you last read. The request is refused if it has changed since."
@@ -29,19 +29,19 @@ _BODIES: dict[str, type[StrictSerializer]] = {}
 class ReplaceBody(StrictSerializer):
     """How to replace a member."""
 
-    accept = Texts(
+    accept = StringListField(
         default=(), help_text="Codes of warnings to accept, such as member_not_lost."
     )
-    generation = Whole(required=False, min_value=0, help_text=_GENERATION)
+    generation = StrictIntegerField(required=False, min_value=0, help_text=_GENERATION)
 
 
 class ActBody(ReplaceBody):
     """The confirmation of an action."""
 
-    accept = Texts(
+    accept = StringListField(
         default=(), help_text="Codes of warnings to accept, such as breaks_quorum."
     )
-    confirm = Text(
+    confirm = StrictCharField(
         default="",
         allow_blank=True,
         help_text="The cluster's name, if you accept breaks_quorum.",
@@ -51,30 +51,32 @@ class ActBody(ReplaceBody):
 class ContainerBody(StrictSerializer):
     """Other settings of the members' containers. Null: as if it had never been set."""
 
-    image = Text(
+    image = StrictCharField(
         required=False,
         allow_null=True,
         help_text="Another image with the same etcd version, such as a mirror.",
     )
-    memory = Text(
+    memory = StrictCharField(
         required=False,
         allow_null=True,
         help_text="Memory limit of each member, such as 512m or 2g.",
     )
-    cpus = Text(
+    cpus = StrictCharField(
         required=False,
         allow_null=True,
         help_text="CPU limit of each member, such as 0.5 or 2.",
     )
     labels = serializers.DictField(
-        child=Text(max_length=LONGEST_LABEL, allow_blank=True, allow_null=True),
+        child=StrictCharField(
+            max_length=MAX_LABEL_LENGTH, allow_blank=True, allow_null=True
+        ),
         required=False,
         allow_null=True,
         help_text="Container labels. Omitted labels are kept; null removes a label.",
     )
 
 
-def take_container(body: dict[str, Any]) -> dict[str, Any]:
+def pop_container_settings(body: dict[str, Any]) -> dict[str, Any]:
     """Take the settings of containers out of a body."""
     return {name: body.pop(name) for name in SETTINGS if name in body}
 
@@ -82,8 +84,8 @@ def take_container(body: dict[str, Any]) -> dict[str, Any]:
 class SettingsBody(ContainerBody):
     """Changes of etcd options and container settings."""
 
-    options = Options(
-        child=OptionValue(allow_null=True),
+    options = OptionsField(
+        child=OptionValueField(allow_null=True),
         default=dict,
         help_text="By name; null for etcd's own default.",
     )
@@ -91,7 +93,7 @@ class SettingsBody(ContainerBody):
 
 def action_body(action: ClusterAction) -> type[StrictSerializer]:
     """Return the serializer of an action's request body."""
-    if action.kind == Kind.REPLACE:
+    if action.kind == OperationKind.REPLACE:
         return ReplaceBody
     if not action.arguments and not action.edits_settings:
         return ActBody
@@ -130,6 +132,6 @@ class RemoveQuery(DryRunQuery):
     generation = serializers.IntegerField(
         required=False,
         min_value=0,
-        max_value=LARGEST_NUMBER,
+        max_value=MAX_INTEGER,
         help_text=_GENERATION,
     )

@@ -3,10 +3,10 @@
 from rest_framework import serializers
 
 from clusters.api.fields import StrictSerializer
-from clusters.api.requests.base import LARGEST_NUMBER, PageQuery
-from clusters.models.operation import State
+from clusters.api.requests.base import MAX_INTEGER, PageQuery
+from clusters.models.operation import OperationState
 
-LARGEST_EVENT_PAGE = 1000
+MAX_EVENT_PAGE_SIZE = 1000
 
 
 class OperationListQuery(PageQuery):
@@ -19,7 +19,7 @@ class OperationListQuery(PageQuery):
         help_text="Only operations of this cluster.",
     )
     state = serializers.ChoiceField(
-        choices=State.values,
+        choices=OperationState.values,
         default="",
         allow_blank=True,
         help_text="Only operations in this state.",
@@ -45,13 +45,13 @@ class EventsQuery(StrictSerializer):
     after = serializers.IntegerField(
         default=0,
         min_value=0,
-        max_value=LARGEST_NUMBER,
+        max_value=MAX_INTEGER,
         help_text="Only lines after this number. On a stream, Last-Event-ID takes "
         "precedence.",
     )
     limit = serializers.IntegerField(
         default=500,
         min_value=1,
-        max_value=LARGEST_EVENT_PAGE,
+        max_value=MAX_EVENT_PAGE_SIZE,
         help_text="Maximum number of lines per page. Ignored for streams.",
     )

@@ -4,31 +4,31 @@ from typing import Any
 
 from rest_framework import serializers
 
-from clusters.api.fields import StrictSerializer, Text, body_fields
-from clusters.core.place_fields import PLACE_FIELDS, SECRET_FIELDS
-from clusters.core.places import PlaceRequest, request_of
+from clusters.api.fields import StrictCharField, StrictSerializer, body_fields
+from clusters.core.place_fields import DESTINATION_FIELDS, SECRET_FIELDS
+from clusters.core.places import DestinationRequest, build_destination_request
 
 
 class PlaceBody(StrictSerializer):
     """A folder on the panel's machine, or a bucket of an S3-compatible server."""
 
     def get_fields(self) -> dict[str, Any]:
-        secret = {name: PLACE_FIELDS[name] for name in SECRET_FIELDS}
+        secret = {name: DESTINATION_FIELDS[name] for name in SECRET_FIELDS}
         return {
-            "name": Text(help_text="Lowercase letters, digits and hyphens."),
-            **body_fields(PLACE_FIELDS),
+            "name": StrictCharField(help_text="Lowercase letters, digits and hyphens."),
+            **body_fields(DESTINATION_FIELDS),
             **body_fields(secret, write_only=True),
         }
 
-    def as_request(self) -> PlaceRequest:
-        return request_of(self.validated_data)
+    def as_request(self) -> DestinationRequest:
+        return build_destination_request(self.validated_data)
 
 
 class KeyBody(StrictSerializer):
     """A new access key for a bucket."""
 
-    access_key = Text(max_length=200, help_text="Access key ID.")
-    secret_key = Text(
+    access_key = StrictCharField(max_length=200, help_text="Access key ID.")
+    secret_key = StrictCharField(
         max_length=500, write_only=True, help_text="Stored encrypted, never shown."
     )
 

@@ -3,15 +3,15 @@
 from rest_framework import serializers
 
 from clusters.api.fields import (
-    Duration,
-    Flag,
-    Options,
-    OptionValue,
+    IntegerListField,
+    OptionsField,
+    OptionValueField,
+    StrictBooleanField,
+    StrictCharField,
+    StrictIntegerField,
     StrictSerializer,
-    Text,
-    Texts,
-    Whole,
-    Wholes,
+    StringListField,
+    UnitDurationField,
 )
 from clusters.api.requests.base import PageQuery
 from clusters.core.quantities import HOUR
@@ -34,7 +34,7 @@ class SnapshotListQuery(PageQuery):
 class UploadQuery(StrictSerializer):
     """What an uploaded snapshot is called."""
 
-    name = Text(
+    name = StrictCharField(
         default="",
         allow_blank=True,
         help_text="Name of the source cluster. Default: uploaded.",
@@ -58,50 +58,50 @@ class SnapshotBody(StrictSerializer):
 class RestoreBody(StrictSerializer):
     """The restore target: a new cluster, or the source cluster (in place)."""
 
-    name = Text(
+    name = StrictCharField(
         default="",
         allow_blank=True,
         help_text="Name of the new cluster to create from the snapshot.",
     )
-    hosts = Texts(
+    hosts = StringListField(
         default=(),
         help_text="Hosts of the new cluster. Default: those of the old cluster, if "
         "they still exist.",
     )
-    version = Text(
+    version = StrictCharField(
         required=False,
         allow_blank=True,
         help_text="etcd version of the new cluster. Default: the one that wrote the "
         "snapshot.",
     )
-    size = Whole(
+    size = StrictIntegerField(
         required=False,
         help_text="Members of the new cluster. Default: as many as the old one had.",
     )
-    client_ports = Wholes(required=False, help_text=_PORTS)
-    peer_ports = Wholes(required=False, help_text=_PORTS)
-    options = Options(
-        child=OptionValue(allow_null=True),
+    client_ports = IntegerListField(required=False, help_text=_PORTS)
+    peer_ports = IntegerListField(required=False, help_text=_PORTS)
+    options = OptionsField(
+        child=OptionValueField(allow_null=True),
         required=False,
         help_text="etcd options that differ from the old cluster's; null for etcd's "
         "default.",
     )
-    accept = Texts(
+    accept = StringListField(
         default=(),
         help_text="Codes of warnings to accept, such as `size_even`, or in place "
         "`exceeds_quota` and `disables_authentication`.",
     )
-    in_place = Flag(
+    in_place = StrictBooleanField(
         default=False,
         help_text="True: restore the source cluster in place. Its current data is kept "
         "for 7 days.",
     )
-    confirm = Text(
+    confirm = StrictCharField(
         default="",
         allow_blank=True,
         help_text="The cluster's name, for a restore in place.",
     )
-    raise_revision = Flag(
+    raise_revision = StrictBooleanField(
         default=True,
         help_text="Raise the revision far above the old ones, so that watching clients "
         "notice the restore. Applies in place, or if the snapshot's cluster was "
@@ -119,13 +119,13 @@ class RestoreBody(StrictSerializer):
 class UndoBody(StrictSerializer):
     """The confirmation and the options of an undo."""
 
-    confirm = Text(help_text="The cluster's name, as confirmation.")
-    raise_revision = Flag(
+    confirm = StrictCharField(help_text="The cluster's name, as confirmation.")
+    raise_revision = StrictBooleanField(
         default=True,
         help_text="Continue above every revision that was served, so that watches end "
         "with an error. If false, restart all clients afterwards.",
     )
-    accept = Texts(
+    accept = StringListField(
         default=(),
         help_text="Codes of warnings to accept: `exceeds_quota`, "
         "`disables_authentication`.",
@@ -135,12 +135,12 @@ class UndoBody(StrictSerializer):
 class RecoverBody(UndoBody):
     """Recovery options."""
 
-    accept = Texts(
+    accept = StringListField(
         default=(),
         help_text="`can_return`, if members that still have data will not return; "
         "`from_snapshot`, if no member has data and the newest snapshot must be used.",
     )
-    hosts = Texts(
+    hosts = StringListField(
         default=(),
         help_text="New hosts for members whose host is unreachable. Default: the hosts "
         "with the fewest members of the cluster.",
@@ -150,25 +150,25 @@ class RecoverBody(UndoBody):
 class ScheduleBody(StrictSerializer):
     """The snapshot schedule and retention. Omitted fields are unchanged."""
 
-    hours = Duration(
+    hours = UnitDurationField(
         unit=HOUR,
         required=False,
         allow_null=True,
         help_text="Hours between snapshots, at most 720, or a duration such as 1d. "
         "Null: only on request.",
     )
-    hourly = Whole(
+    hourly = StrictIntegerField(
         required=False, help_text="Keep one snapshot for each of the last N hours."
     )
-    daily = Whole(
+    daily = StrictIntegerField(
         required=False,
         help_text="Number of recent days for which one snapshot each is kept.",
     )
-    weekly = Whole(
+    weekly = StrictIntegerField(
         required=False,
         help_text="Number of recent weeks for which one snapshot each is kept.",
     )
-    accept = Texts(
+    accept = StringListField(
         required=False,
         help_text="`snapshots_go`, to delete the snapshots that the error lists.",
     )

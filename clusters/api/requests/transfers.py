@@ -2,9 +2,9 @@
 
 from rest_framework import serializers
 
-from clusters.api.fields import StrictSerializer, Text, Texts
+from clusters.api.fields import StrictCharField, StrictSerializer, StringListField
 from clusters.core.compose.tickets import TokenChoice
-from clusters.queries.compose_text import LARGEST
+from clusters.queries.compose_text import MAX_COMPOSE_SIZE
 from clusters.queries.exports import FORMATS
 from clusters.queries.imports import ImportView, read_import
 
@@ -22,38 +22,40 @@ class ExportQuery(StrictSerializer):
 class ImportBody(StrictSerializer):
     """A Compose file with etcd services, and the settings it does not specify."""
 
-    compose = Text(max_length=LARGEST, help_text="Content of the Compose file (YAML).")
-    env_file = Text(
+    compose = StrictCharField(
+        max_length=MAX_COMPOSE_SIZE, help_text="Content of the Compose file (YAML)."
+    )
+    env_file = StrictCharField(
         default="",
         allow_blank=True,
-        max_length=LARGEST,
+        max_length=MAX_COMPOSE_SIZE,
         help_text=(
             "Content of the `.env` file next to it. Only the variables that etcd "
             "services use are read; the rest is neither stored nor returned."
         ),
     )
-    name = Text(max_length=100, help_text="Name of the new cluster.")
-    version = Text(
+    name = StrictCharField(max_length=100, help_text="Name of the new cluster.")
+    version = StrictCharField(
         default="",
         allow_blank=True,
         help_text="etcd version. Empty: that of the images in the file.",
     )
-    service = Text(
+    service = StrictCharField(
         default="",
         allow_blank=True,
         max_length=100,
         help_text="If the file has several clusters: a service of the one to import.",
     )
-    hosts = Texts(
+    hosts = StringListField(
         default=(),
         help_text="Host names. Empty: the first usable host, "
         "containers before processes.",
     )
-    discovery = Text(
+    discovery = StrictCharField(
         default=TokenChoice.KEEP.value,
         help_text="What to do with a discovery token in the file: keep or renew.",
     )
-    accept = Texts(
+    accept = StringListField(
         default=(),
         help_text="Codes of warnings to accept, such as size_even.",
     )

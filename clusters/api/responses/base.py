@@ -11,12 +11,14 @@ class Answer(serializers.Serializer[Any]):
     """One view of `clusters.queries`."""
 
 
-def shown(answer: type[Answer], view: object) -> dict[str, Any]:
+def serialize(answer: type[Answer], view: object) -> dict[str, Any]:
     """One view, as JSON has it."""
     return dict(answer(view).data)
 
 
-def listed(answer: type[Answer], views: Iterable[object]) -> list[dict[str, Any]]:
+def serialize_many(
+    answer: type[Answer], views: Iterable[object]
+) -> list[dict[str, Any]]:
     """Many views, as JSON has them."""
     return list(answer(list(views), many=True).data)
 

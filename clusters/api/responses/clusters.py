@@ -9,7 +9,7 @@ from rest_framework.serializers import (
     ListField,
 )
 
-from clusters.api.fields import OptionValue
+from clusters.api.fields import OptionValueField
 from clusters.api.responses.base import Answer
 from clusters.api.responses.operations import OperationRowAnswer
 
@@ -232,7 +232,7 @@ class ClusterAnswer(ClusterRowAnswer):
     )
     bind_address = CharField()
     network = CharField()
-    options = DictField(child=OptionValue())
+    options = DictField(child=OptionValueField())
     accepted = ListField(child=CharField())
     cluster_id = CharField(
         help_text="Hexadecimal. Computed from URLs and token until the members report "

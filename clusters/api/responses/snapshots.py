@@ -10,7 +10,7 @@ from rest_framework.serializers import (
 )
 
 from clusters.api.responses.base import Answer
-from clusters.core.snapshots import Reason
+from clusters.core.snapshots import SnapshotReason
 
 
 class SnapshotAnswer(Answer):
@@ -37,7 +37,7 @@ class SnapshotAnswer(Answer):
     pinned = BooleanField(
         help_text="The panel never deletes a pinned snapshot automatically."
     )
-    reason = CharField(help_text=f"Why it was taken: {', '.join(Reason)}.")
+    reason = CharField(help_text=f"Why it was taken: {', '.join(SnapshotReason)}.")
     expires_at = DateTimeField(
         allow_null=True,
         help_text="When retention deletes it, if the schedule keeps running. Null: it "

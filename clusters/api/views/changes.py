@@ -13,12 +13,12 @@ from clusters import queries
 from clusters.api.base import ApiView
 from clusters.api.responses.operations import AcceptedAnswer
 from clusters.core.errors import NotFoundError
-from clusters.core.names import is_label
+from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.models import Operation
 
-LONGEST_KEY = 200
-KEY = OpenApiParameter(
+MAX_KEY_LENGTH = 200
+IDEMPOTENCY_KEY = OpenApiParameter(
     "Idempotency-Key",
     location=OpenApiParameter.HEADER,
     description="A repeated request with the same key returns the same operation.",
@@ -28,29 +28,29 @@ ACCEPTED = OpenApiResponse(AcceptedAnswer, "Accepted; a worker runs the operatio
 
 def idempotency_key(request: Request) -> str:
     key = request.headers.get("Idempotency-Key", "")
-    if len(key) > LONGEST_KEY or not key.isascii() or not key.isprintable():
+    if len(key) > MAX_KEY_LENGTH or not key.isascii() or not key.isprintable():
         message = _("Use at most 200 printable ASCII characters.")
         raise exceptions.ValidationError({"Idempotency-Key": [message]})
     return key
 
 
-def accepted(operation: Operation) -> Response:
+def accepted_response(operation: Operation) -> Response:
     """The answer to a change: what will carry it out, and where to watch it."""
     body = {
         "operation": str(operation.pk),
         "cluster": operation.cluster_name,
-        "hosts": queries.hosts_of(operation),
+        "hosts": queries.operation_hosts(operation),
     }
     location = reverse("api:operation", args=[operation.pk])
     return Response(body, status.HTTP_202_ACCEPTED, headers={"Location": location})
 
 
-class OneCluster(ApiView):
+class ClusterApiView(ApiView):
     """What has a cluster's name in its address."""
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
-        if not is_label(kwargs["name"]):  # never reaches the database
+        if not is_dns_label(kwargs["name"]):  # never reaches the database
             raise NotFoundError(
                 say("There is no such cluster."), code="no_such_cluster"
             )

@@ -7,9 +7,9 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import queries
-from clusters.api.base import ApiView, asked
+from clusters.api.base import ApiView, parse_query
 from clusters.api.requests.base import NoQuery
-from clusters.api.responses.base import shown
+from clusters.api.responses.base import serialize
 from clusters.api.responses.plans import CheckAnswer
 
 
@@ -22,5 +22,5 @@ class Check(ApiView):
         responses=CheckAnswer,
     )
     def get(self, request: Request, check_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(CheckAnswer, queries.check_view(check_id)))
+        parse_query(request, NoQuery)
+        return Response(serialize(CheckAnswer, queries.check_view(check_id)))

@@ -9,11 +9,11 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked, page
+from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.adoption import AdoptBody
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.clusters import (
-    OF_THE_MEMBERS,
+    MEMBER_SETTING_FIELDS,
     AcceptIdBody,
     ChangeBody,
     ClusterListQuery,
@@ -21,8 +21,8 @@ from clusters.api.requests.clusters import (
     CreateQuery,
     DeleteQuery,
 )
-from clusters.api.requests.members import take_container
-from clusters.api.responses.base import listed, shown
+from clusters.api.requests.members import pop_container_settings
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.clusters import (
     ClusterAnswer,
     ClusterRowAnswer,
@@ -32,16 +32,16 @@ from clusters.api.responses.plans import (
     CheckedPlanAnswer,
     PlanAnswer,
 )
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 from clusters.api.views.changes import (
     ACCEPTED,
-    KEY,
-    OneCluster,
-    accepted,
+    IDEMPOTENCY_KEY,
+    ClusterApiView,
+    accepted_response,
     idempotency_key,
 )
-from clusters.models.operation import Kind
-from clusters.queries import Wish
+from clusters.models.operation import OperationKind
+from clusters.queries import ChangeRequest
 
 
 class Clusters(ApiView):
@@ -51,17 +51,17 @@ class Clusters(ApiView):
         operation_id="list_clusters",
         summary="List clusters",
         parameters=[ClusterListQuery],
-        responses=page_of(ClusterRowAnswer),
+        responses=page_serializer(ClusterRowAnswer),
     )
     def get(self, request: Request) -> Response:
-        rows, after = queries.cluster_list(**asked(request, ClusterListQuery))
-        results = listed(ClusterRowAnswer, rows)
-        return page(request, results, after=after)
+        rows, after = queries.cluster_list(**parse_query(request, ClusterListQuery))
+        results = serialize_many(ClusterRowAnswer, rows)
+        return page_response(request, results, after=after)
 
     @extend_schema(
         operation_id="create_cluster",
         summary="Create a cluster, or preview the plan",
-        parameters=[CreateQuery, KEY],
+        parameters=[CreateQuery, IDEMPOTENCY_KEY],
         request=CreateBody,
         responses={
             202: ACCEPTED,
@@ -69,13 +69,15 @@ class Clusters(ApiView):
         },
     )
     def post(self, request: Request) -> Response:
-        dry_run = asked(request, CreateQuery)["dry_run"]
+        dry_run = parse_query(request, CreateQuery)["dry_run"]
         key = idempotency_key(request)
         body = CreateBody(data=request.data)
         body.is_valid(raise_exception=True)
         if dry_run:
             return self._plan(body)
-        return accepted(actions.create_cluster(self.get_actor(key), body.as_request()))
+        return accepted_response(
+            actions.create_cluster(self.get_actor(key), body.as_request())
+        )
 
     def _plan(self, body: CreateBody) -> Response:
         preview = queries.preview_cluster(body.as_request())
@@ -83,18 +85,18 @@ class Clusters(ApiView):
             self.get_actor(), preview.spec, ports_may_move=preview.ports_may_move
         )
         address = reverse("api:check", args=[check.pk])
-        return Response({**shown(PlanAnswer, preview), "check": address})
+        return Response({**serialize(PlanAnswer, preview), "check": address})
 
 
-class Cluster(OneCluster):
+class Cluster(ClusterApiView):
     """One cluster."""
 
     @extend_schema(
         operation_id="show_cluster", summary="Show a cluster", responses=ClusterAnswer
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(ClusterAnswer, queries.cluster_page(name)))
+        parse_query(request, NoQuery)
+        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
 
     @extend_schema(
         operation_id="change_cluster",
@@ -102,37 +104,44 @@ class Cluster(OneCluster):
         description="Changes to `options`, `image`, `memory`, `cpus` or `labels` are "
         "applied to one member at a time, as an operation (202). If a member fails to "
         "start, all changes are rolled back.",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=ChangeBody,
         responses={200: ClusterAnswer, 202: ACCEPTED},
     )
     def patch(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = ChangeBody(data=request.data)
         body.is_valid(raise_exception=True)
         changes = dict(body.validated_data)
-        if changes.keys() & OF_THE_MEMBERS:
-            options, container = changes.pop("options", {}), take_container(changes)
-            wish = Wish(kind=Kind.CONFIGURE, options=options, container=container)
+        if changes.keys() & MEMBER_SETTING_FIELDS:
+            options, container = (
+                changes.pop("options", {}),
+                pop_container_settings(changes),
+            )
+            wish = ChangeRequest(
+                kind=OperationKind.CONFIGURE, options=options, container=container
+            )
             actor = self.get_actor(idempotency_key(request))
-            return accepted(actions.change_members(actor, name, wish, **changes))
+            return accepted_response(
+                actions.change_members(actor, name, wish, **changes)
+            )
         generation = changes.pop("generation", None)
         actions.change_cluster(self.get_actor(), name, changes, generation)
-        return Response(shown(ClusterAnswer, queries.cluster_page(name)))
+        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
 
     @extend_schema(
         operation_id="delete_cluster",
         summary="Delete a cluster and all its data",
-        parameters=[DeleteQuery, KEY],
+        parameters=[DeleteQuery, IDEMPOTENCY_KEY],
         responses={202: ACCEPTED},
     )
     def delete(self, request: Request, name: str) -> Response:
-        query = asked(request, DeleteQuery)
+        query = parse_query(request, DeleteQuery)
         asker = self.get_actor(idempotency_key(request))
-        return accepted(actions.delete_cluster(asker, name, **query))
+        return accepted_response(actions.delete_cluster(asker, name, **query))
 
 
-class Space(OneCluster):
+class Space(ClusterApiView):
     """The database of one cluster."""
 
     @extend_schema(
@@ -141,11 +150,11 @@ class Space(OneCluster):
         responses=SpaceAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(SpaceAnswer, queries.database_space(name)))
+        parse_query(request, NoQuery)
+        return Response(serialize(SpaceAnswer, queries.database_space(name)))
 
 
-class Adopt(OneCluster):
+class Adopt(ClusterApiView):
     """The running members of a cluster whose definition is outdated."""
 
     @extend_schema(
@@ -161,14 +170,14 @@ class Adopt(OneCluster):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = AdoptBody(data=request.data or {})
         body.is_valid(raise_exception=True)
         actions.adopt_members(self.get_actor(), name, **body.validated_data)
-        return Response(shown(ClusterAnswer, queries.cluster_page(name)))
+        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
 
 
-class AcceptId(OneCluster):
+class AcceptId(ClusterApiView):
     """Another cluster ID, or older data, than what is known."""
 
     @extend_schema(
@@ -184,8 +193,8 @@ class AcceptId(OneCluster):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = AcceptIdBody(data=request.data or {})
         body.is_valid(raise_exception=True)
         actions.accept_cluster_id(self.get_actor(), name, **body.validated_data)
-        return Response(shown(ClusterAnswer, queries.cluster_page(name)))
+        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))

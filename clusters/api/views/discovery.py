@@ -9,13 +9,13 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked, page
-from clusters.api.host_header import reached_as
+from clusters.api.base import ApiView, page_response, parse_query
+from clusters.api.host_header import get_request_host
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.discovery import TokenBody, TokenListQuery
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.discovery import GridCellAnswer, TokenAnswer
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.queries.tokens import visible_tokens
 
@@ -27,10 +27,10 @@ class Tokens(ApiView):
         operation_id="list_discovery_tokens",
         summary="List discovery tokens and registered members, newest first",
         parameters=[TokenListQuery],
-        responses=page_of(TokenAnswer),
+        responses=page_serializer(TokenAnswer),
     )
     def get(self, request: Request) -> Response:
-        query = asked(request, TokenListQuery)
+        query = parse_query(request, TokenListQuery)
         try:
             rows, before = queries.token_list(
                 store=query["store"],
@@ -41,7 +41,7 @@ class Tokens(ApiView):
             gone = Problem(field="before", code=error.code, text=error.text)
             raise SpecError([gone]) from error
         rows = visible_tokens(rows, request.user)
-        return page(request, listed(TokenAnswer, rows), before=before)
+        return page_response(request, serialize_many(TokenAnswer, rows), before=before)
 
     @extend_schema(
         operation_id="create_discovery_token",
@@ -52,18 +52,20 @@ class Tokens(ApiView):
         responses={201: OpenApiResponse(TokenAnswer, "The new token.")},
     )
     def post(self, request: Request) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = TokenBody(data=request.data)
         body.is_valid(raise_exception=True)
         try:
             token = actions.new_token(
-                self.get_actor(), **body.validated_data, reached_as=reached_as(request)
+                self.get_actor(),
+                **body.validated_data,
+                reached_as=get_request_host(request),
             )
         except NotFoundError as error:
             missing = Problem(field="store", code=error.code, text=error.text)
             raise SpecError([missing]) from error
         return Response(
-            shown(TokenAnswer, queries.token_row(token.pk)),
+            serialize(TokenAnswer, queries.token_row(token.pk)),
             status.HTTP_201_CREATED,
             headers={"Location": reverse("api:token", args=[token.pk])},
         )
@@ -78,12 +80,12 @@ class Token(ApiView):
         responses=TokenAnswer,
     )
     def get(self, request: Request, token_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         (found,) = visible_tokens([queries.token_row(token_id)], request.user)
-        return Response(shown(TokenAnswer, found))
+        return Response(serialize(TokenAnswer, found))
 
 
-class Burn(ApiView):
+class Revoke(ApiView):
     """The end of a token that nobody used."""
 
     @extend_schema(
@@ -93,9 +95,9 @@ class Burn(ApiView):
         responses=TokenAnswer,
     )
     def post(self, request: Request, token_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         actions.discard_token(self.get_actor(), token_id)
-        return Response(shown(TokenAnswer, queries.token_row(token_id)))
+        return Response(serialize(TokenAnswer, queries.token_row(token_id)))
 
 
 class Modes(ApiView):
@@ -104,9 +106,9 @@ class Modes(ApiView):
     @extend_schema(
         operation_id="list_modes",
         summary="List bootstrap modes and the etcd versions that support them",
-        responses=page_of(GridCellAnswer),
+        responses=page_serializer(GridCellAnswer),
     )
     def get(self, request: Request) -> Response:
-        asked(request, NoQuery)
-        cells = listed(GridCellAnswer, queries.mode_grid())
-        return page(request, cells, after=None)
+        parse_query(request, NoQuery)
+        cells = serialize_many(GridCellAnswer, queries.mode_grid())
+        return page_response(request, cells, after=None)

@@ -16,11 +16,11 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.actions.asking import authorise
+from clusters.actions import Actor
+from clusters.actions.asking import authorize
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.base import ApiView
-from clusters.api.host_header import host_problem, reached_as
+from clusters.api.host_header import get_request_host, validate_request_host
 from clusters.api.requests.discovery import NewQuery
 from clusters.api.schema import PlainSchema
 from clusters.api.throttles import NewByAddressThrottle, NewByUserThrottle
@@ -49,7 +49,7 @@ class PlainRenderer(BaseRenderer):
         return str(data).encode()
 
 
-class AlwaysPlain(BaseContentNegotiation):
+class PlainTextNegotiation(BaseContentNegotiation):
     """The public service answers text to whoever asks, so this does."""
 
     def select_renderer(self, _: Request, renderers: Any, *__: Any) -> Any:
@@ -60,14 +60,14 @@ class AlwaysPlain(BaseContentNegotiation):
         return next((each for each in parsers if each.media_type == named), None)
 
 
-class DropIn(ApiView):
+class NewDiscoveryUrl(ApiView):
     """A discovery URL for whoever starts members by hand or by script."""
 
     permission_classes = ()  # a store may give tokens to anybody
     parser_classes = (FormParser,)
     renderer_classes = (PlainRenderer,)
     problem_renderer = PlainRenderer
-    content_negotiation_class = AlwaysPlain
+    content_negotiation_class = PlainTextNegotiation
     http_method_names = ("get", "put")
     schema = PlainSchema()
 
@@ -116,28 +116,28 @@ class DropIn(ApiView):
     def _new(self, request: Request, given: Mapping[str, str]) -> Response:
         user = request.user if request.user.is_authenticated else None
         if user is not None:
-            authorise(Asker(user=user, via=Via.REST))
-        stores = _open_to(user)
+            authorize(Actor(user=user, via=Via.REST))
+        stores = _stores_available_to(user)
         query = NewQuery(data={name: value for name, value in given.items() if value})
         query.is_valid(raise_exception=True)
-        if wrong := host_problem(request):
+        if wrong := validate_request_host(request):
             raise exceptions.ValidationError({"Host": [translate(wrong)]})
         token = actions.new_token(
-            Asker(user=user, via=Via.REST),
+            Actor(user=user, via=Via.REST),
             size=query.validated_data["size"],
-            store=_chosen(stores, query.validated_data["store"]),
+            store=_validate_store_name(stores, query.validated_data["store"]),
             anonymous=user is None,
-            reached_as=reached_as(request),
+            reached_as=get_request_host(request),
         )
         return Response(token.address)
 
 
 @extend_schema(exclude=True)
-class AlsoDropIn(DropIn):
+class NewDiscoveryUrlAlias(NewDiscoveryUrl):
     """The same at its other addresses."""
 
 
-def _open_to(user: User | None) -> list[StoreRow]:
+def _stores_available_to(user: User | None) -> list[StoreRow]:
     """The stores that give tokens to this user, or to anybody."""
     stores = [
         store
@@ -158,7 +158,7 @@ def _open_to(user: User | None) -> list[StoreRow]:
     return found
 
 
-def _chosen(stores: list[StoreRow], name: str) -> str:
+def _validate_store_name(stores: list[StoreRow], name: str) -> str:
     """The store that was named, if it is one of these."""
     if name and name not in {store.name for store in stores}:
         message = _(
@@ -166,11 +166,11 @@ def _chosen(stores: list[StoreRow], name: str) -> str:
         )
         raise exceptions.ValidationError({"store": [message]})
     if not stores:
-        raise NoStore
+        raise NoStoreError
     return name
 
 
-class NoStore(exceptions.APIException):
+class NoStoreError(exceptions.APIException):
     """Nothing that gives tokens is there yet."""
 
     status_code = 503

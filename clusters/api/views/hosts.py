@@ -5,11 +5,11 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked, page
+from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.hosts import HostAnswer
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 
 
 class Hosts(ApiView):
@@ -18,12 +18,12 @@ class Hosts(ApiView):
     @extend_schema(
         operation_id="list_hosts",
         summary="List hosts",
-        responses=page_of(HostAnswer),
+        responses=page_serializer(HostAnswer),
     )
     def get(self, request: Request) -> Response:
-        asked(request, NoQuery)
-        hosts = listed(HostAnswer, queries.host_list())
-        return page(request, hosts, after=None)
+        parse_query(request, NoQuery)
+        hosts = serialize_many(HostAnswer, queries.host_list())
+        return page_response(request, hosts, after=None)
 
 
 class AcceptEngine(ApiView):
@@ -44,7 +44,7 @@ class AcceptEngine(ApiView):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         actions.accept_engine(self.get_actor(), name)
         host = next(host for host in queries.host_list() if host.name == name)
-        return Response(shown(HostAnswer, host))
+        return Response(serialize(HostAnswer, host))

@@ -6,15 +6,15 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import asked
+from clusters.api.base import parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.logins import LoginBody
-from clusters.api.responses.base import shown
+from clusters.api.responses.base import serialize
 from clusters.api.responses.logins import LoginAnswer
-from clusters.api.views.changes import OneCluster
+from clusters.api.views.changes import ClusterApiView
 
 
-class ClusterLogin(OneCluster):
+class ClusterCredentials(ClusterApiView):
     """The login, of which the password is only ever written."""
 
     http_method_names = ("get", "head", "put", "delete")
@@ -25,8 +25,8 @@ class ClusterLogin(OneCluster):
         responses=LoginAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(LoginAnswer, queries.cluster_login(name)))
+        parse_query(request, NoQuery)
+        return Response(serialize(LoginAnswer, queries.cluster_credentials(name)))
 
     @extend_schema(
         operation_id="set_credentials",
@@ -37,11 +37,11 @@ class ClusterLogin(OneCluster):
         responses=LoginAnswer,
     )
     def put(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = LoginBody(data=request.data)
         body.is_valid(raise_exception=True)
         actions.set_login(self.get_actor(), name, **body.validated_data)
-        return Response(shown(LoginAnswer, queries.cluster_login(name)))
+        return Response(serialize(LoginAnswer, queries.cluster_credentials(name)))
 
     @extend_schema(
         operation_id="remove_credentials",
@@ -49,6 +49,6 @@ class ClusterLogin(OneCluster):
         responses={204: OpenApiResponse(description="The credentials were removed.")},
     )
     def delete(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         actions.forget_login(self.get_actor(), name)
         return Response(status=status.HTTP_204_NO_CONTENT)

@@ -10,16 +10,16 @@ from rest_framework.response import Response
 
 from clusters import queries
 from clusters.actions.declared import ActionCall
-from clusters.api.base import asked, page
-from clusters.api.errors import by_field
+from clusters.api.base import page_response, parse_query
+from clusters.api.errors import group_by_field
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.members import (
     DryRunQuery,
     RemoveQuery,
     action_body,
-    take_container,
+    pop_container_settings,
 )
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.clusters import MemberAnswer
 from clusters.api.responses.plans import (
     JudgedMemberChangeAnswer,
@@ -27,30 +27,30 @@ from clusters.api.responses.plans import (
     MemberChangeAnswer,
     ReplacementAnswer,
 )
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 from clusters.api.views.changes import (
     ACCEPTED,
-    KEY,
-    OneCluster,
-    accepted,
+    IDEMPOTENCY_KEY,
+    ClusterApiView,
+    accepted_response,
     idempotency_key,
 )
 from clusters.core.members.declaration import ClusterAction
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 
 
-class Members(OneCluster):
+class Members(ClusterApiView):
     """The membership of a cluster."""
 
     @extend_schema(
         operation_id="list_members",
         summary="List the members of a cluster",
-        responses=page_of(MemberAnswer),
+        responses=page_serializer(MemberAnswer),
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         members = queries.cluster_members(name)
-        return page(request, listed(MemberAnswer, members), after=None)
+        return page_response(request, serialize_many(MemberAnswer, members), after=None)
 
 
 def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
@@ -58,7 +58,7 @@ def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
     routes = []
     for action in actions:
         suffix = action.rest_path or action.path
-        base = Members if suffix == "members/" else OneCluster
+        base = Members if suffix == "members/" else ClusterApiView
         view: Any = type(action.command, (base,), {action.method: _handler(action)})
         route = f"clusters/<str:name>/{suffix}"
         routes.append(path(route, view.as_view(), name=action.command))
@@ -70,7 +70,7 @@ def _handler(action: ClusterAction) -> Any:
     has_body = action.method == "post"
     plan_answer, dry_run_answer = (
         (ReplacementAnswer, JudgedReplacementAnswer)
-        if action.kind == Kind.REPLACE
+        if action.kind == OperationKind.REPLACE
         else (MemberChangeAnswer, JudgedMemberChangeAnswer)
     )
 
@@ -78,7 +78,7 @@ def _handler(action: ClusterAction) -> Any:
         operation_id=action.command,
         summary=str(action.summary).removesuffix("."),
         description=str(action.details),
-        parameters=[DryRunQuery if has_body else RemoveQuery, KEY],
+        parameters=[DryRunQuery if has_body else RemoveQuery, IDEMPOTENCY_KEY],
         request=action_body(action) if has_body else None,
         responses={
             202: ACCEPTED,
@@ -86,7 +86,7 @@ def _handler(action: ClusterAction) -> Any:
         },
     )
     def handle(
-        view: OneCluster, request: Request, name: str, member: str = ""
+        view: ClusterApiView, request: Request, name: str, member: str = ""
     ) -> Response:
         data = _read_body(request, action) if has_body else _read_query(request)
         call = ActionCall(
@@ -95,24 +95,26 @@ def _handler(action: ClusterAction) -> Any:
             member=member,
             values={each.name: data.pop(each.name) for each in action.arguments},
             options=data.pop("options", {}),
-            container=take_container(data),
+            container=pop_container_settings(data),
         )
         if data.pop("dry_run"):
             plan = call.preview()
-            errors = by_field(plan.problems)
-            return Response({**shown(plan_answer, plan), "errors": errors})
-        return accepted(call.submit(view.get_actor(idempotency_key(request)), **data))
+            errors = group_by_field(plan.problems)
+            return Response({**serialize(plan_answer, plan), "errors": errors})
+        return accepted_response(
+            call.submit(view.get_actor(idempotency_key(request)), **data)
+        )
 
     return handle
 
 
 def _read_body(request: Request, action: ClusterAction) -> dict[str, Any]:
-    query = asked(request, DryRunQuery)
+    query = parse_query(request, DryRunQuery)
     body = action_body(action)(data=request.data or {})
     body.is_valid(raise_exception=True)
     return query | dict(body.validated_data)
 
 
 def _read_query(request: Request) -> dict[str, Any]:
-    query = asked(request, RemoveQuery)
+    query = parse_query(request, RemoveQuery)
     return query | {"accept": [code for code in query["accept"].split(",") if code]}

@@ -11,7 +11,7 @@ from clusters.api.base import ApiView
 
 
 @extend_schema(exclude=True)
-class Nothing(ApiView):
+class NotFoundView(ApiView):
     """Every other address."""
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:

@@ -7,13 +7,18 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked, page
+from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.operations import OperationListQuery, RetryQuery
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.operations import OperationAnswer, OperationRowAnswer
-from clusters.api.schema import page_of
-from clusters.api.views.changes import ACCEPTED, KEY, accepted, idempotency_key
+from clusters.api.schema import page_serializer
+from clusters.api.views.changes import (
+    ACCEPTED,
+    IDEMPOTENCY_KEY,
+    accepted_response,
+    idempotency_key,
+)
 from clusters.core.errors import NotFoundError, Problem, SpecError
 
 
@@ -24,10 +29,10 @@ class Operations(ApiView):
         operation_id="list_operations",
         summary="List operations, newest first",
         parameters=[OperationListQuery],
-        responses=page_of(OperationRowAnswer),
+        responses=page_serializer(OperationRowAnswer),
     )
     def get(self, request: Request) -> Response:
-        query = asked(request, OperationListQuery)
+        query = parse_query(request, OperationListQuery)
         try:
             rows, before = queries.operation_list(
                 cluster_name=query["cluster"],
@@ -38,8 +43,8 @@ class Operations(ApiView):
         except NotFoundError as error:
             gone = Problem(field="before", code=error.code, text=error.text)
             raise SpecError([gone]) from error
-        results = listed(OperationRowAnswer, rows)
-        return page(request, results, before=before)
+        results = serialize_many(OperationRowAnswer, rows)
+        return page_response(request, results, before=before)
 
 
 class OneOperation(ApiView):
@@ -51,9 +56,9 @@ class OneOperation(ApiView):
         responses=OperationAnswer,
     )
     def get(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         progress = queries.operation_progress(operation_id)
-        return Response(shown(OperationAnswer, progress))
+        return Response(serialize(OperationAnswer, progress))
 
 
 class Cancel(ApiView):
@@ -66,8 +71,10 @@ class Cancel(ApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        return accepted(actions.cancel_operation(self.get_actor(), operation_id))
+        parse_query(request, NoQuery)
+        return accepted_response(
+            actions.cancel_operation(self.get_actor(), operation_id)
+        )
 
 
 class Pause(ApiView):
@@ -83,8 +90,10 @@ class Pause(ApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        return accepted(actions.pause_operation(self.get_actor(), operation_id))
+        parse_query(request, NoQuery)
+        return accepted_response(
+            actions.pause_operation(self.get_actor(), operation_id)
+        )
 
 
 class Resume(ApiView):
@@ -98,11 +107,13 @@ class Resume(ApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        return accepted(actions.resume_operation(self.get_actor(), operation_id))
+        parse_query(request, NoQuery)
+        return accepted_response(
+            actions.resume_operation(self.get_actor(), operation_id)
+        )
 
 
-class TakeBack(ApiView):
+class RollBackMember(ApiView):
     """One member as it was."""
 
     @extend_schema(
@@ -114,8 +125,10 @@ class TakeBack(ApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        return accepted(actions.take_member_back(self.get_actor(), operation_id))
+        parse_query(request, NoQuery)
+        return accepted_response(
+            actions.roll_back_member(self.get_actor(), operation_id)
+        )
 
 
 class Dismiss(ApiView):
@@ -128,10 +141,10 @@ class Dismiss(ApiView):
         responses=OperationAnswer,
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         dismissed = actions.dismiss_failure(self.get_actor(), operation_id)
         return Response(
-            shown(OperationAnswer, queries.operation_progress(dismissed.pk))
+            serialize(OperationAnswer, queries.operation_progress(dismissed.pk))
         )
 
 
@@ -141,11 +154,13 @@ class Retry(ApiView):
     @extend_schema(
         operation_id="retry_operation",
         summary="Retry an operation that did not succeed",
-        parameters=[KEY, RetryQuery],
+        parameters=[IDEMPOTENCY_KEY, RetryQuery],
         request=None,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
-        snapshot = asked(request, RetryQuery)["snapshot"]
+        snapshot = parse_query(request, RetryQuery)["snapshot"]
         asker = self.get_actor(idempotency_key(request))
-        return accepted(actions.retry_operation(asker, operation_id, snapshot=snapshot))
+        return accepted_response(
+            actions.retry_operation(asker, operation_id, snapshot=snapshot)
+        )

@@ -10,27 +10,27 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked, page
+from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.places import KeyBody, PlaceBody, PlaceDeleteQuery
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.snapshots import PlaceAnswer, SnapshotAnswer
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 from clusters.api.throttles import CheckThrottle
 
 
-class Places(ApiView):
+class Destinations(ApiView):
     """All of them."""
 
     @extend_schema(
         operation_id="list_destinations",
         summary="List backup destinations",
-        responses=page_of(PlaceAnswer),
+        responses=page_serializer(PlaceAnswer),
     )
     def get(self, request: Request) -> Response:
-        asked(request, NoQuery)
-        places = listed(PlaceAnswer, queries.place_list())
-        return page(request, places, after=None)
+        parse_query(request, NoQuery)
+        places = serialize_many(PlaceAnswer, queries.destination_list())
+        return page_response(request, places, after=None)
 
     @extend_schema(
         operation_id="add_destination",
@@ -43,18 +43,18 @@ class Places(ApiView):
         },
     )
     def post(self, request: Request) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = PlaceBody(data=request.data)
         body.is_valid(raise_exception=True)
-        place = actions.add_place(self.get_actor(), body.as_request())
+        place = actions.add_destination(self.get_actor(), body.as_request())
         return Response(
-            shown(PlaceAnswer, queries.place_row(place.name)),
+            serialize(PlaceAnswer, queries.destination_row(place.name)),
             status.HTTP_201_CREATED,
             headers={"Location": reverse("api:place", args=[place.name])},
         )
 
 
-class Place(ApiView):
+class DestinationDetail(ApiView):
     """One place."""
 
     @extend_schema(
@@ -63,8 +63,8 @@ class Place(ApiView):
         responses=PlaceAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(PlaceAnswer, queries.place_row(name)))
+        parse_query(request, NoQuery)
+        return Response(serialize(PlaceAnswer, queries.destination_row(name)))
 
     @extend_schema(
         operation_id="change_destination",
@@ -73,11 +73,11 @@ class Place(ApiView):
         responses=PlaceAnswer,
     )
     def patch(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = KeyBody(data=request.data)
         body.is_valid(raise_exception=True)
         actions.change_key(self.get_actor(), name, **body.validated_data)
-        return Response(shown(PlaceAnswer, queries.place_row(name)))
+        return Response(serialize(PlaceAnswer, queries.destination_row(name)))
 
     @extend_schema(
         operation_id="remove_destination",
@@ -86,12 +86,12 @@ class Place(ApiView):
         responses={204: OpenApiResponse(description="The copies there are kept.")},
     )
     def delete(self, request: Request, name: str) -> Response:
-        query = asked(request, PlaceDeleteQuery)
-        actions.remove_place(self.get_actor(), name, **query)
+        query = parse_query(request, PlaceDeleteQuery)
+        actions.remove_destination(self.get_actor(), name, **query)
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 
-class LookAtPlace(ApiView):
+class SyncDestination(ApiView):
     """A new look at a place."""
 
     def get_throttles(self) -> list[Any]:
@@ -110,9 +110,9 @@ class LookAtPlace(ApiView):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        actions.look_at_place(self.get_actor(), name)
-        found = shown(PlaceAnswer, queries.place_row(name))
+        parse_query(request, NoQuery)
+        actions.check_destination(self.get_actor(), name)
+        found = serialize(PlaceAnswer, queries.destination_row(name))
         return Response(found, status.HTTP_202_ACCEPTED)
 
 
@@ -131,7 +131,7 @@ class Fetch(ApiView):
         },
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         actions.fetch_snapshot(self.get_actor(), snapshot_id)
-        found = shown(SnapshotAnswer, queries.snapshot_row(snapshot_id))
+        found = serialize(SnapshotAnswer, queries.snapshot_row(snapshot_id))
         return Response(found, status.HTTP_202_ACCEPTED)

@@ -13,7 +13,7 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.actions.snapshots import SnapshotFile
-from clusters.api.base import ApiView, asked, page
+from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.places import SnapshotDeleteQuery
 from clusters.api.requests.snapshots import (
@@ -24,25 +24,25 @@ from clusters.api.requests.snapshots import (
     SnapshotListQuery,
     UndoBody,
 )
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.snapshots import ScheduleAnswer, SnapshotAnswer
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 from clusters.api.views.changes import (
     ACCEPTED,
-    KEY,
-    OneCluster,
-    accepted,
+    IDEMPOTENCY_KEY,
+    ClusterApiView,
+    accepted_response,
     idempotency_key,
 )
 from clusters.api.views.transfers import FileRenderer, JsonOrFile
 from clusters.core.errors import NotFoundError, Problem, SpecError
 
-_PIECE_BYTES = 1 << 18
-_PAGE = page_of(SnapshotAnswer)
+_CHUNK_BYTES = 1 << 18
+_PAGE = page_serializer(SnapshotAnswer)
 
 
-def _page(request: Request, cluster_uuid: str) -> Response:
-    query = asked(request, SnapshotListQuery)
+def _snapshot_page(request: Request, cluster_uuid: str) -> Response:
+    query = parse_query(request, SnapshotListQuery)
     try:
         rows, before = queries.snapshot_list(
             cluster_uuid=cluster_uuid,
@@ -52,10 +52,10 @@ def _page(request: Request, cluster_uuid: str) -> Response:
     except NotFoundError as error:
         gone = Problem(field="before", code=error.code, text=error.text)
         raise SpecError([gone]) from error
-    return page(request, listed(SnapshotAnswer, rows), before=before)
+    return page_response(request, serialize_many(SnapshotAnswer, rows), before=before)
 
 
-class ClusterSnapshots(OneCluster):
+class ClusterSnapshots(ClusterApiView):
     """The snapshots of one cluster."""
 
     @extend_schema(
@@ -65,23 +65,23 @@ class ClusterSnapshots(OneCluster):
         responses=_PAGE,
     )
     def get(self, request: Request, name: str) -> Response:
-        return _page(request, queries.cluster_uuid(name))
+        return _snapshot_page(request, queries.cluster_uuid(name))
 
     @extend_schema(
         operation_id="take_snapshot",
         summary="Take a snapshot of a cluster",
         description="It is kept on the panel's disk.",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=None,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         asker = self.get_actor(idempotency_key(request))
-        return accepted(actions.take_snapshot(asker, name))
+        return accepted_response(actions.take_snapshot(asker, name))
 
 
-class Schedule(OneCluster):
+class Schedule(ClusterApiView):
     """When snapshots of a cluster are taken by themselves."""
 
     @extend_schema(
@@ -90,8 +90,8 @@ class Schedule(OneCluster):
         responses=ScheduleAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(ScheduleAnswer, queries.snapshot_schedule(name)))
+        parse_query(request, NoQuery)
+        return Response(serialize(ScheduleAnswer, queries.snapshot_schedule(name)))
 
     @extend_schema(
         operation_id="change_snapshot_schedule",
@@ -100,13 +100,13 @@ class Schedule(OneCluster):
         responses=ScheduleAnswer,
     )
     def patch(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = ScheduleBody(data=request.data)
         body.is_valid(raise_exception=True)
         changes = dict(body.validated_data)
         accept = changes.pop("accept", ())
         actions.change_schedule(self.get_actor(), name, changes, accept=accept)
-        return Response(shown(ScheduleAnswer, queries.snapshot_schedule(name)))
+        return Response(serialize(ScheduleAnswer, queries.snapshot_schedule(name)))
 
 
 class Snapshots(ApiView):
@@ -119,7 +119,7 @@ class Snapshots(ApiView):
         responses=_PAGE,
     )
     def get(self, request: Request) -> Response:
-        return _page(request, "")
+        return _snapshot_page(request, "")
 
 
 class Snapshot(ApiView):
@@ -131,8 +131,8 @@ class Snapshot(ApiView):
         responses=SnapshotAnswer,
     )
     def get(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
-        return Response(shown(SnapshotAnswer, queries.snapshot_row(snapshot_id)))
+        parse_query(request, NoQuery)
+        return Response(serialize(SnapshotAnswer, queries.snapshot_row(snapshot_id)))
 
     @extend_schema(
         operation_id="change_snapshot",
@@ -141,11 +141,11 @@ class Snapshot(ApiView):
         responses=SnapshotAnswer,
     )
     def patch(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = SnapshotBody(data=request.data)
         body.is_valid(raise_exception=True)
         actions.pin_snapshot(self.get_actor(), snapshot_id, **body.validated_data)
-        return Response(shown(SnapshotAnswer, queries.snapshot_row(snapshot_id)))
+        return Response(serialize(SnapshotAnswer, queries.snapshot_row(snapshot_id)))
 
     @extend_schema(
         operation_id="delete_snapshot",
@@ -154,12 +154,12 @@ class Snapshot(ApiView):
         responses={204: OpenApiResponse(description="The files are deleted shortly.")},
     )
     def delete(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        accept = asked(request, SnapshotDeleteQuery)["accept"].split(",")
+        accept = parse_query(request, SnapshotDeleteQuery)["accept"].split(",")
         actions.delete_snapshot(self.get_actor(), snapshot_id, accept=accept)
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 
-class Prove(ApiView):
+class Verify(ApiView):
     """A snapshot that is tried."""
 
     @extend_schema(
@@ -167,14 +167,14 @@ class Prove(ApiView):
         summary="Verify a snapshot by a test restore",
         description="Starts a temporary member from the snapshot and compares its data "
         "with the cluster's data at the time of the snapshot.",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=None,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         asker = self.get_actor(idempotency_key(request))
-        return accepted(actions.prove_snapshot(asker, snapshot_id))
+        return accepted_response(actions.verify_snapshot(asker, snapshot_id))
 
 
 class Restore(ApiView):
@@ -185,12 +185,12 @@ class Restore(ApiView):
         summary="Restore a snapshot",
         description="As a new cluster (`name`), or in place, replacing the source "
         "cluster's current data (`in_place` and `confirm`).",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=RestoreBody,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = RestoreBody(data=request.data)
         body.is_valid(raise_exception=True)
         how = body.validated_data
@@ -199,34 +199,38 @@ class Restore(ApiView):
         if how["in_place"]:
             names = ("confirm", "raise_revision", "accept")
             chosen = {name: how[name] for name in names}
-            return accepted(actions.restore_in_place(asker, snapshot_id, **chosen))
+            return accepted_response(
+                actions.restore_in_place(asker, snapshot_id, **chosen)
+            )
         chosen = {name: how[name] for name in ("hosts", "accept")}
-        return accepted(
+        return accepted_response(
             actions.restore_as_new(
                 asker, snapshot_id, how["name"], settings=settings, **chosen
             )
         )
 
 
-class UndoRestore(OneCluster):
+class UndoRestore(ClusterApiView):
     """A cluster that returns to what it held before a restore."""
 
     @extend_schema(
         operation_id="undo_restore",
         summary="Undo a restore in place",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=UndoBody,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = UndoBody(data=request.data)
         body.is_valid(raise_exception=True)
         asker = self.get_actor(idempotency_key(request))
-        return accepted(actions.undo_restore(asker, name, **body.validated_data))
+        return accepted_response(
+            actions.undo_restore(asker, name, **body.validated_data)
+        )
 
 
-class Recover(OneCluster):
+class Recover(ClusterApiView):
     """A cluster that has lost its majority."""
 
     @extend_schema(
@@ -234,19 +238,21 @@ class Recover(OneCluster):
         summary="Recover a cluster that has permanently lost its quorum",
         description="Saves the data of the surviving members, then recreates all "
         "members from it.",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=RecoverBody,
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = RecoverBody(data=request.data)
         body.is_valid(raise_exception=True)
         asker = self.get_actor(idempotency_key(request))
-        return accepted(actions.recover_cluster(asker, name, **body.validated_data))
+        return accepted_response(
+            actions.recover_cluster(asker, name, **body.validated_data)
+        )
 
 
-class File(ApiView):
+class Download(ApiView):
     """The file of a snapshot, as etcdutl restores it."""
 
     renderer_classes = (*ApiView.renderer_classes, FileRenderer)
@@ -264,7 +270,7 @@ class File(ApiView):
         },
     )
     def get(self, request: Request, snapshot_id: uuid.UUID) -> StreamingHttpResponse:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         found = actions.open_snapshot(self.get_actor(), snapshot_id)
         headers = {
             "Content-Disposition": f'attachment; filename="{found.name}"',
@@ -272,12 +278,12 @@ class File(ApiView):
         }
         content = "application/octet-stream"
         return StreamingHttpResponse(
-            _pieces(found), content_type=content, headers=headers
+            _read_chunks(found), content_type=content, headers=headers
         )
 
 
-async def _pieces(found: SnapshotFile) -> AsyncIterator[bytes]:
+async def _read_chunks(found: SnapshotFile) -> AsyncIterator[bytes]:
     """Piece by piece: Django would read an ordinary iterator to its end first."""
     with await asyncio.to_thread(found.path.open, "rb") as file:
-        while piece := await asyncio.to_thread(file.read, _PIECE_BYTES):
+        while piece := await asyncio.to_thread(file.read, _CHUNK_BYTES):
             yield piece

@@ -9,20 +9,25 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked, page
+from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.discovery import (
     StoreBody,
     StoreChangeBody,
     StoreDeleteQuery,
 )
-from clusters.api.responses.base import listed, shown
+from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.discovery import StoreAnswer, StoreRowAnswer
-from clusters.api.schema import page_of
+from clusters.api.schema import page_serializer
 from clusters.api.throttles import CheckThrottle
-from clusters.api.views.changes import ACCEPTED, KEY, accepted, idempotency_key
+from clusters.api.views.changes import (
+    ACCEPTED,
+    IDEMPOTENCY_KEY,
+    accepted_response,
+    idempotency_key,
+)
 from clusters.core.errors import NotFoundError
-from clusters.core.names import is_label
+from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.queries.stores import visible_store
 
@@ -33,17 +38,17 @@ class Stores(ApiView):
     @extend_schema(
         operation_id="list_stores",
         summary="List discovery stores",
-        responses=page_of(StoreRowAnswer),
+        responses=page_serializer(StoreRowAnswer),
     )
     def get(self, request: Request) -> Response:
-        asked(request, NoQuery)
-        stores = listed(StoreRowAnswer, queries.store_list())
-        return page(request, stores, after=None)
+        parse_query(request, NoQuery)
+        stores = serialize_many(StoreRowAnswer, queries.store_list())
+        return page_response(request, stores, after=None)
 
     @extend_schema(
         operation_id="create_store",
         summary="Create a discovery store, or add an existing one",
-        parameters=[KEY],
+        parameters=[IDEMPOTENCY_KEY],
         request=StoreBody,
         responses={
             202: ACCEPTED,
@@ -51,38 +56,38 @@ class Stores(ApiView):
         },
     )
     def post(self, request: Request) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         key = idempotency_key(request)
         body = StoreBody(data=request.data)
         body.is_valid(raise_exception=True)
         wanted = body.as_request()
         if not wanted.is_external:
             operation = actions.create_managed_store(self.get_actor(key), wanted)
-            return accepted(operation)
+            return accepted_response(operation)
         store = actions.add_external_store(self.get_actor(), wanted)
         return Response(
-            shown(StoreAnswer, queries.store_page(store.name)),
+            serialize(StoreAnswer, queries.store_page(store.name)),
             status.HTTP_201_CREATED,
             headers={"Location": reverse("api:store", args=[store.name])},
         )
 
 
-class OneStore(ApiView):
+class StoreApiView(ApiView):
     """What has a store's name in its address."""
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
-        if not is_label(kwargs["name"]):  # never reaches the database
+        if not is_dns_label(kwargs["name"]):  # never reaches the database
             text = say("There is no such discovery store.")
             raise NotFoundError(text, code="no_such_store")
 
     def serialize_store(self, name: str) -> dict[str, Any]:
         """The store as far as who asks may see it."""
         found = visible_store(queries.store_page(name), self.request.user)
-        return shown(StoreAnswer, found)
+        return serialize(StoreAnswer, found)
 
 
-class Store(OneStore):
+class Store(StoreApiView):
     """One discovery store."""
 
     @extend_schema(
@@ -91,7 +96,7 @@ class Store(OneStore):
         responses=StoreAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         return Response(self.serialize_store(name))
 
     @extend_schema(
@@ -101,7 +106,7 @@ class Store(OneStore):
         responses=StoreAnswer,
     )
     def patch(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
+        parse_query(request, NoQuery)
         body = StoreChangeBody(data=request.data)
         body.is_valid(raise_exception=True)
         actions.change_store(self.get_actor(), name, **body.validated_data)
@@ -124,14 +129,14 @@ class Store(OneStore):
         },
     )
     def delete(self, request: Request, name: str) -> Response:
-        query = asked(request, StoreDeleteQuery)
+        query = parse_query(request, StoreDeleteQuery)
         operation = actions.delete_store(self.get_actor(), name, **query)
         if operation is None:
             return Response(status=status.HTTP_204_NO_CONTENT)
-        return accepted(operation)
+        return accepted_response(operation)
 
 
-class Look(OneStore):
+class CheckStore(StoreApiView):
     """A new look at a store."""
 
     def get_throttles(self) -> list[Any]:
@@ -150,7 +155,7 @@ class Look(OneStore):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        asked(request, NoQuery)
-        actions.look_at_store(self.get_actor(), name)
+        parse_query(request, NoQuery)
+        actions.check_store(self.get_actor(), name)
         found = self.serialize_store(name)
         return Response(found, status.HTTP_202_ACCEPTED)

@@ -16,11 +16,11 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import ApiView, asked
-from clusters.api.errors import by_field
+from clusters.api.base import ApiView, parse_query
+from clusters.api.errors import group_by_field
 from clusters.api.requests.clusters import CreateQuery
 from clusters.api.requests.transfers import ExportQuery, ImportBody
-from clusters.api.responses.base import shown
+from clusters.api.responses.base import serialize
 from clusters.api.responses.plans import PlanAnswer
 from clusters.api.responses.transfers import (
     CheckedImportAnswer,
@@ -29,22 +29,22 @@ from clusters.api.responses.transfers import (
 )
 from clusters.api.views.changes import (
     ACCEPTED,
-    KEY,
-    OneCluster,
-    accepted,
+    IDEMPOTENCY_KEY,
+    ClusterApiView,
+    accepted_response,
     idempotency_key,
 )
 from clusters.core.errors import SpecError
 from clusters.core.request import ClusterRequest
 from clusters.queries import PlanPreview
 from clusters.queries.exports import Export as Exported
-from clusters.queries.exports import export
+from clusters.queries.exports import export_cluster
 from clusters.queries.imports import ImportView
 
 ZIP = "application/zip"
 _FILE = OpenApiResponse(OpenApiTypes.STR, "The file.")
 # A store is asked for at an address of its own.
-_INNER = ("serves", "volume")
+_STORE_ONLY_FIELDS = ("serves", "volume")
 
 
 class FileRenderer(BaseRenderer):
@@ -69,7 +69,7 @@ class JsonOrFile(BaseContentNegotiation):
         return DefaultContentNegotiation().select_parser(request, parsers)
 
 
-class Export(OneCluster):
+class Export(ClusterApiView):
     """An exported cluster, which runs without the panel."""
 
     renderer_classes = (JSONRenderer, FileRenderer)
@@ -93,11 +93,11 @@ class Export(OneCluster):
         },
     )
     def get(self, request: Request, name: str) -> HttpResponseBase:
-        made = export(name, asked(request, ExportQuery)["format"])
+        made = export_cluster(name, parse_query(request, ExportQuery)["format"])
         if isinstance(request.accepted_renderer, JSONRenderer):
             body = {"format": made.format, "files": dict(made.files)}
-            return Response(shown(FilesAnswer, body))
-        return _download(name, made)
+            return Response(serialize(FilesAnswer, body))
+        return _download_response(name, made)
 
 
 class Import(ApiView):
@@ -106,7 +106,7 @@ class Import(ApiView):
     @extend_schema(
         operation_id="import_cluster",
         summary="Create a cluster from a Compose file, or preview the result",
-        parameters=[CreateQuery, KEY],
+        parameters=[CreateQuery, IDEMPOTENCY_KEY],
         request=ImportBody,
         responses={
             202: ACCEPTED,
@@ -114,7 +114,7 @@ class Import(ApiView):
         },
     )
     def post(self, request: Request) -> Response:
-        dry_run = asked(request, CreateQuery)["dry_run"]
+        dry_run = parse_query(request, CreateQuery)["dry_run"]
         key = idempotency_key(request)
         body = ImportBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -122,7 +122,7 @@ class Import(ApiView):
         accept = tuple(body.validated_data["accept"])
         if dry_run:
             return Response(self._dry_run(view, accept))
-        return accepted(
+        return accepted_response(
             actions.import_cluster(self.get_actor(key), view, accept=accept)
         )
 
@@ -137,10 +137,10 @@ class Import(ApiView):
             except SpecError as error:
                 problems = (*problems, *error.problems)
         return {
-            **shown(ImportAnswer, view),
-            "problems": by_field(problems),
-            "request": wanted and _body(wanted),
-            "plan": preview and shown(PlanAnswer, preview),
+            **serialize(ImportAnswer, view),
+            "problems": group_by_field(problems),
+            "request": wanted and _request_body(wanted),
+            "plan": preview and serialize(PlanAnswer, preview),
             "check": preview and self._start_check(preview),
         }
 
@@ -151,21 +151,21 @@ class Import(ApiView):
         return reverse("api:check", args=[check.pk])
 
 
-def _body(request: ClusterRequest) -> dict[str, Any]:
-    return {k: v for k, v in request.as_json().items() if k not in _INNER}
+def _request_body(request: ClusterRequest) -> dict[str, Any]:
+    return {k: v for k, v in request.as_json().items() if k not in _STORE_ONLY_FIELDS}
 
 
-def _download(name: str, made: Exported) -> HttpResponse:
+def _download_response(name: str, made: Exported) -> HttpResponse:
     if len(made.files) == 1:
         ((file, text),) = made.files
         content, media = text.encode(), f"{made.media}; charset=utf-8"
     else:
-        file, content, media = f"{name}-{made.format}.zip", _zipped(made), ZIP
+        file, content, media = f"{name}-{made.format}.zip", _zip_files(made), ZIP
     headers = {"Content-Disposition": f'attachment; filename="{file}"'}
     return HttpResponse(content, content_type=media, headers=headers)
 
 
-def _zipped(made: Exported) -> bytes:
+def _zip_files(made: Exported) -> bytes:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
         for file, text in made.files:

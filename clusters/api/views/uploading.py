@@ -11,16 +11,16 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.api.base import asked
+from clusters.api.base import parse_query
 from clusters.api.requests.snapshots import UploadQuery
-from clusters.api.responses.base import shown
+from clusters.api.responses.base import serialize
 from clusters.api.responses.snapshots import SnapshotAnswer
 from clusters.api.views import snapshots
 
-_PIECE_BYTES = 1 << 18
+_CHUNK_BYTES = 1 << 18
 
 
-class Unread(BaseParser):
+class PassthroughParser(BaseParser):
     """Whatever the body is called, the view reads it: curl calls all that it sends a
     form."""
 
@@ -38,7 +38,7 @@ class Unread(BaseParser):
 class Snapshots(snapshots.Snapshots):
     """All of them, and the way in for one more."""
 
-    parser_classes = (Unread,)
+    parser_classes = (PassthroughParser,)
 
     @extend_schema(
         operation_id="upload_snapshot",
@@ -51,12 +51,12 @@ class Snapshots(snapshots.Snapshots):
         responses={201: SnapshotAnswer},
     )
     def post(self, request: Request) -> Response:
-        query = asked(request, UploadQuery)
+        query = parse_query(request, UploadQuery)
         name = query["name"]
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with actions.upload_snapshot(self.get_actor(), name=name, size=size) as upload:
-            while piece := request.read(_PIECE_BYTES):
+            while piece := request.read(_CHUNK_BYTES):
                 upload.write(piece)
             row = upload.keep(accept=[query["accept"]] if "accept" in query else [])
-        answer = shown(SnapshotAnswer, queries.snapshot_row(row.pk))
+        answer = serialize(SnapshotAnswer, queries.snapshot_row(row.pk))
         return Response(answer, status=status.HTTP_201_CREATED)

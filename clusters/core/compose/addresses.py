@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 
-from clusters.core.aliases import MOST, is_alias, own_names
-from clusters.core.compose.meeting import Meeting
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.aliases import MAX_ALIASES, get_default_names, is_alias
+from clusters.core.compose.meeting import BootstrapSettings
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, read_peers, urls_of
 from clusters.core.compose.wishes import Ports
 from clusters.core.names import instance_name
@@ -21,7 +21,10 @@ Bodies = Mapping[str, Mapping[str, object]]
 
 
 def note_addresses(
-    members: Sequence[Peer], meeting: Meeting, ports: Ports, notes: Notes
+    members: Sequence[Peer],
+    meeting: BootstrapSettings,
+    ports: Ports,
+    notes: ImportNotes,
 ) -> None:
     """Identities come from peer URLs, and clients are told of client URLs: say where
     these will not be the file's."""
@@ -35,20 +38,20 @@ def note_addresses(
             old = listed.get(peer.written) or urls_of(
                 service, "initial_advertise_peer_urls"
             )
-            url = _url(host, PEER_PORT, ports, _at(ports.peer, index), notes)
+            url = _url(host, PEER_PORT, ports, _port_at(ports.peer, index), notes)
             _note_peer_url(service.name, [*old], url, notes)
         old = urls_of(service, "advertise_client_urls")
-        url = _url(host, CLIENT_PORT, ports, _at(ports.client, index), notes)
+        url = _url(host, CLIENT_PORT, ports, _port_at(ports.client, index), notes)
         if old and old != [str(url)]:
             text = say(
                 "Members advertise {url} to clients, not {old}.",
                 url=url,
-                old=shown(old),
+                old=quote_value(old),
             )
             notes.note_changed(service.name, "--advertise-client-urls", text)
 
 
-def host_name(peer: Peer, meeting: Meeting) -> str:
+def host_name(peer: Peer, meeting: BootstrapSettings) -> str:
     """By which the others find it on their network."""
     if meeting.mode == BootstrapMode.DNS_SRV:
         return f"{peer.name}.{meeting.discovery.domain}"
@@ -57,10 +60,10 @@ def host_name(peer: Peer, meeting: Meeting) -> str:
 
 def read_aliases(
     members: Sequence[Peer],
-    meeting: Meeting,
+    meeting: BootstrapSettings,
     cluster: str,
     bodies: Bodies,
-    notes: Notes,
+    notes: ImportNotes,
 ) -> dict[str, tuple[str, ...]]:
     """The names that programs know a member by, beside its own."""
     if not notes.capabilities.networks:
@@ -69,14 +72,16 @@ def read_aliases(
     for peer in members:
         service = peer.service
         own = {peer.name, host_name(peer, meeting), instance_name(cluster, peer.name)}
-        written = {*service.names, *_linked(service.name, bodies)}
+        written = {*service.names, *_link_aliases(service.name, bodies)}
         known = sorted(name for name in written if name.lower() not in own)
-        others = own_names((p.name for p in members if p != peer), cluster)
+        others = get_default_names((p.name for p in members if p != peer), cluster)
         lost = [name for name in known if name.lower() in others]
         free = (name for name in known if name.lower() not in others)
-        kept = [name for name in free if is_alias(name)][:MOST]
+        kept = [name for name in free if is_alias(name)][:MAX_ALIASES]
         for name in lost:
-            text = say("{name} is now the name of another member.", name=shown(name))
+            text = say(
+                "{name} is now the name of another member.", name=quote_value(name)
+            )
             notes.note_changed(service.name, "", text)
         if kept:
             text = say(
@@ -87,7 +92,7 @@ def read_aliases(
     return found
 
 
-def _linked(service: str, bodies: Bodies) -> set[str]:
+def _link_aliases(service: str, bodies: Bodies) -> set[str]:
     """What others call it by a link: `etcd:db`."""
     links = [body.get("links") for body in bodies.values()]
     written = [str(link) for each in links if isinstance(each, list) for link in each]
@@ -95,7 +100,9 @@ def _linked(service: str, bodies: Bodies) -> set[str]:
     return {alias for linked, _, alias in pairs if linked == service and alias}
 
 
-def _note_names(peer: Peer, host: str, meeting: Meeting, notes: Notes) -> None:
+def _note_names(
+    peer: Peer, host: str, meeting: BootstrapSettings, notes: ImportNotes
+) -> None:
     service = peer.service
     if meeting.mode != BootstrapMode.DNS_SRV and service.name_servers:
         notes.ignore(service.name, "dns")
@@ -104,24 +111,26 @@ def _note_names(peer: Peer, host: str, meeting: Meeting, notes: Notes) -> None:
         notes.note_changed(service.name, "hostname", text)
 
 
-def _note_peer_url(service: str, old: list[str], url: Text | str, notes: Notes) -> None:
+def _note_peer_url(
+    service: str, old: list[str], url: Text | str, notes: ImportNotes
+) -> None:
     if not old or old == [str(url)]:
         return
     text = say(
         "Its peer URL is {url}, not {old}, so its member ID differs from the one in "
         "the file.",
         url=url,
-        old=shown(old),
+        old=quote_value(old),
     )
     notes.note_changed(service, "--initial-advertise-peer-urls", text)
 
 
-def _at(ports: Sequence[int], index: int) -> int:
+def _port_at(ports: Sequence[int], index: int) -> int:
     return ports[index] if ports else 0
 
 
 def _url(
-    host: str, inside: int, ports: Ports, published: int, notes: Notes
+    host: str, inside: int, ports: Ports, published: int, notes: ImportNotes
 ) -> Text | str:
     """In a container by its name; a process by the address and port of its machine."""
     if notes.capabilities.networks:

@@ -3,9 +3,13 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from clusters.core.compose.asking import Asked, Asking
-from clusters.core.compose.networks import DEFAULT, existing_name, keys_of
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.asking import MemberReference, ReferenceFinder
+from clusters.core.compose.networks import (
+    DEFAULT,
+    external_network_name,
+    service_network_keys,
+)
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer
 from clusters.core.names import instance_name, network_name
 from clusters.core.request import ClusterRequest
@@ -13,11 +17,11 @@ from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, LOOPBACK
 from clusters.core.text import Text, say
 
 _LEFT_OUT = say("Not imported: it is not a member of the cluster.")
-_WAITING = ("depends_on", "links")
+_DEPENDENCY_KEYS = ("depends_on", "links")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class App:
+class ClientService:
     """A service that asks the cluster and is not on its network yet; `networks` are the
     keys of those that it is on."""
 
@@ -25,12 +29,12 @@ class App:
     networks: tuple[str, ...]
 
 
-def note_left_out(others: Iterable[str], notes: Notes) -> None:
+def note_left_out(others: Iterable[str], notes: ImportNotes) -> None:
     for name in others:
         notes.note_changed(name, "", _LEFT_OUT)
 
 
-class Apps:
+class ClientServices:
     """The other services of one file, beside the cluster that it becomes."""
 
     def __init__(
@@ -38,19 +42,21 @@ class Apps:
         document: Mapping[str, object],
         members: Sequence[Peer],
         request: ClusterRequest,
-        notes: Notes,
+        notes: ImportNotes,
     ) -> None:
         self.document = document
         self.members = members
         self.request = request
         self.notes = notes
         self.network = request.network or network_name(request.name)
-        self.finder = Asking(members, request.member_aliases)
+        self.finder = ReferenceFinder(members, request.member_aliases)
 
-    def read(self, others: Mapping[str, Mapping[str, object]]) -> tuple[App, ...]:
+    def read(
+        self, others: Mapping[str, Mapping[str, object]]
+    ) -> tuple[ClientService, ...]:
         """Say of each service how it goes on; those that have to join the network."""
         return tuple(
-            App(name=name, networks=keys_of(body))
+            ClientService(name=name, networks=service_network_keys(body))
             for name, body in others.items()
             if self._must_join(name, body)
         )
@@ -81,7 +87,10 @@ class Apps:
         """Whether it has a network in common with a member, and so may ask it."""
         if body.get("network_mode"):
             return False
-        own = {existing_name(key, self.document) or key for key in keys_of(body)}
+        own = {
+            external_network_name(key, self.document) or key
+            for key in service_network_keys(body)
+        }
         theirs = [peer.service.networks for peer in self.members]
         return any(own & {*(n.existing + n.own or (DEFAULT,))} for n in theirs)
 
@@ -99,7 +108,7 @@ class Apps:
         )
 
     def _connection_advice(
-        self, body: Mapping[str, object], asked: Asked
+        self, body: Mapping[str, object], asked: MemberReference
     ) -> tuple[Text, bool]:
         """How it reaches the cluster, and whether it has to join the network for it."""
         way, must_join = self._direct_advice(body, asked)
@@ -109,7 +118,7 @@ class Apps:
         return say("{unsaid} {way}", unsaid=unsaid, way=way), must_join
 
     def _direct_advice(
-        self, body: Mapping[str, object], asked: Asked
+        self, body: Mapping[str, object], asked: MemberReference
     ) -> tuple[Text, bool]:
         if not self.notes.capabilities.networks or body.get("network_mode") == "host":
             text = say(
@@ -118,7 +127,10 @@ class Apps:
             )
             return text, False
         url = f"http://{self._reachable_name(asked)}:{CLIENT_PORT}"
-        known = {existing_name(key, self.document) for key in keys_of(body)}
+        known = {
+            external_network_name(key, self.document)
+            for key in service_network_keys(body)
+        }
         if self.request.network and self.request.network in known:
             text = say(
                 "It reaches the cluster at {url}, on the network {network}.",
@@ -133,7 +145,7 @@ class Apps:
         )
         return text, True
 
-    def _reachable_name(self, asked: Asked) -> str:
+    def _reachable_name(self, asked: MemberReference) -> str:
         """The name that it knows, when the member still has it."""
         aliases = self.request.member_aliases.get(asked.peer.name, ())
         kept = asked.name.lower() in {alias.lower() for alias in aliases}
@@ -148,7 +160,7 @@ class Apps:
             return say("a port on {address}", address=address)
         return f"http://{address}:{ports[self.members.index(peer)]}"
 
-    def _note_port(self, name: str, asked: Asked) -> None:
+    def _note_port(self, name: str, asked: MemberReference) -> None:
         if asked.port in {"", str(CLIENT_PORT)} or not self.notes.capabilities.networks:
             return
         text = say(
@@ -161,7 +173,7 @@ class Apps:
     def _note_dependencies(self, name: str, body: Mapping[str, object]) -> None:
         """Compose starts no service that waits for one that is gone."""
         members = {peer.service.name for peer in self.members}
-        for key in _WAITING:
+        for key in _DEPENDENCY_KEYS:
             written = body.get(key)
             listed = written if isinstance(written, list | Mapping) else ()
             named = [str(each).partition(":")[0] for each in listed]
@@ -169,6 +181,6 @@ class Apps:
                 text = say(
                     "Remove {names} from it: the cluster is not a service of this "
                     "file.",
-                    names=shown(gone),
+                    names=quote_value(gone),
                 )
                 self.notes.note_changed(name, key, text)

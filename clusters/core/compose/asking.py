@@ -5,23 +5,30 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from clusters.core.compose.peers import Peer
-from clusters.core.compose.variables import fill
-from clusters.core.compose.volumes import is_file, places_of
+from clusters.core.compose.variables import interpolate
+from clusters.core.compose.volumes import is_file, parse_mount
 from clusters.core.compose.wishes import published_client_port
 
 # Where a service says whom it asks.
-_SAYING = ("environment", "command", "entrypoint", "healthcheck", "depends_on", "links")
-_ELSEWHERE = ("build", "env_file", "configs")
+_REFERENCE_KEYS = (
+    "environment",
+    "command",
+    "entrypoint",
+    "healthcheck",
+    "depends_on",
+    "links",
+)
+_EXTERNAL_CONFIG_KEYS = ("build", "env_file", "configs")
 # A whole name, and its port: `etcd` is none of `my-etcd` and of `etcd.example.test`.
 _NAME = re.compile(
     r"(?<![\w.-])(?P<name>[\w.-]*\w)(?![\w-])(?::(?P<port>\d{1,5})(?!\d))?"
 )
 _LOCAL = re.compile(r"(?:127\.0\.0\.1|localhost):(?P<port>\d{1,5})(?!\d)")
-_OF_HOST = re.compile(r"host\.docker\.internal:(?P<port>\d{1,5})(?!\d)")
+_DOCKER_HOST = re.compile(r"host\.docker\.internal:(?P<port>\d{1,5})(?!\d)")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Asked:
+class MemberReference:
     """The member, the name by which it is found, and the port that is named.
 
     `is_certain`: the file says that it is asked.
@@ -33,7 +40,7 @@ class Asked:
     is_certain: bool = True
 
 
-class Asking:
+class ReferenceFinder:
     """The members of one file by all their names, and by their ports on the host."""
 
     def __init__(
@@ -53,9 +60,13 @@ class Asking:
     def owner(self, name: str) -> Peer | None:
         return self._owners.get(name.lower())
 
-    def find(self, body: Mapping[str, object]) -> Asked | None:
+    def find(self, body: Mapping[str, object]) -> MemberReference | None:
         """The first one that it names, better with a port than without."""
-        words = [fill(word).text for key in _SAYING for word in _words(body.get(key))]
+        words = [
+            interpolate(word).text
+            for key in _REFERENCE_KEYS
+            for word in _strings(body.get(key))
+        ]
         found = [
             match
             for word in words
@@ -65,27 +76,27 @@ class Asking:
         if found:
             match = min(found, key=lambda match: not match["port"])
             peer, port = self._owners[match["name"].lower()], match["port"] or ""
-            return Asked(peer=peer, name=match["name"], port=port)
-        places = _LOCAL if body.get("network_mode") == "host" else _OF_HOST
+            return MemberReference(peer=peer, name=match["name"], port=port)
+        places = _LOCAL if body.get("network_mode") == "host" else _DOCKER_HOST
         for place in (found for word in words for found in places.finditer(word)):
             if owner := self._published.get(place["port"]):
-                return Asked(peer=owner, name=owner.service.name)
+                return MemberReference(peer=owner, name=owner.service.name)
         if "etcd" in str(body.get("image")):  # a browser of keys is told in its window
-            return Asked(peer=self._first, name=self._first.service.name)
+            return MemberReference(peer=self._first, name=self._first.service.name)
         return None
 
-    def guess(self, body: Mapping[str, object]) -> Asked | None:
+    def guess(self, body: Mapping[str, object]) -> MemberReference | None:
         """For one that may say it elsewhere: in its own program, or in a file."""
         volumes = body.get("volumes")
         mounted = volumes if isinstance(volumes, list) else ()
-        files = [entry for entry in mounted if is_file(places_of(entry)[1])]
-        if not files and not any(body.get(key) for key in _ELSEWHERE):
+        files = [entry for entry in mounted if is_file(parse_mount(entry)[1])]
+        if not files and not any(body.get(key) for key in _EXTERNAL_CONFIG_KEYS):
             return None
         first = self._first
-        return Asked(peer=first, name=first.service.name, is_certain=False)
+        return MemberReference(peer=first, name=first.service.name, is_certain=False)
 
 
-def _words(written: object) -> Iterator[str]:
+def _strings(written: object) -> Iterator[str]:
     """Every text in a value, names of keys too."""
     match written:
         case None:
@@ -93,9 +104,9 @@ def _words(written: object) -> Iterator[str]:
         case Mapping():
             for key, value in written.items():
                 yield str(key)
-                yield from _words(value)
+                yield from _strings(value)
         case list():
             for value in written:
-                yield from _words(value)
+                yield from _strings(value)
         case _:
             yield str(written)

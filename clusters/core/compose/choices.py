@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, urls_of
 from clusters.core.compose.services import Service
-from clusters.core.compose.variables import fill
-from clusters.core.option_values import read_value
+from clusters.core.compose.variables import interpolate
+from clusters.core.option_values import parse_flag_value
 from clusters.core.options import OPTIONS
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import say
@@ -14,7 +14,7 @@ from clusters.core.text import say
 _DATA_DIR = "/var/lib/etcd"
 
 # Read elsewhere, or without effect on what the members are.
-_READ = frozenset(
+_HANDLED = frozenset(
     {
         "advertise_client_urls",
         "data_dir",
@@ -50,7 +50,9 @@ _URLS = (
 )
 
 
-def read_options(members: Sequence[Peer], notes: Notes) -> dict[str, str | int | bool]:
+def read_options(
+    members: Sequence[Peer], notes: ImportNotes
+) -> dict[str, str | int | bool]:
     """The options that the panel knows; where members differ, the first one's."""
     taken: dict[str, str | int | bool] = {}
     for peer in members:
@@ -58,26 +60,28 @@ def read_options(members: Sequence[Peer], notes: Notes) -> dict[str, str | int |
             option = OPTIONS.get(name)
             if option is None or not written:
                 continue
-            value = read_value(option, written)
+            value = parse_flag_value(option, written)
             if taken.setdefault(name, value) != value:
                 text = say(
                     "{flag} is {value} here but {taken} in an earlier service. All "
                     "members share one value: {taken}.",
                     flag=option.flag,
-                    value=shown(written),
-                    taken=shown(taken[name]),
+                    value=quote_value(written),
+                    taken=quote_value(taken[name]),
                 )
                 notes.note_changed(peer.service.name, option.flag, text)
             else:
-                text = say("{flag} is {value}.", flag=option.flag, value=shown(written))
+                text = say(
+                    "{flag} is {value}.", flag=option.flag, value=quote_value(written)
+                )
                 notes.note_imported(peer.service.name, option.flag, text)
     return taken
 
 
-def check_settings(service: Service, notes: Notes) -> None:
+def check_settings(service: Service, notes: ImportNotes) -> None:
     """Say of every other setting what becomes of it."""
     settings = service.settings
-    _refuse_tls(service, notes)
+    _reject_tls(service, notes)
     for name, value in settings.values.items():
         key = _key(service, name)
         if name == "config_file" and value:
@@ -86,10 +90,10 @@ def check_settings(service: Service, notes: Notes) -> None:
                 "configuration file, which is not available here."
             )
             notes.reject(service.name, key, "compose_config_file", text)
-        elif name == "initial_cluster_state" and _joins(value):
+        elif name == "initial_cluster_state" and _joins_existing(value):
             text = say(
                 "“{value}” joins an existing cluster. An import creates a new one.",
-                value=shown(value),
+                value=quote_value(value),
             )
             notes.reject(service.name, key, "compose_state_existing", text)
         elif name == "discovery_fallback" and value == "proxy":
@@ -98,12 +102,12 @@ def check_settings(service: Service, notes: Notes) -> None:
         elif name == "enable_v2" and value not in _FALSE:
             text = say("Only discovery stores serve the v2 API.")
             notes.note_changed(service.name, key, text)
-        elif _is_unread(name, value) and not _is_tls(name, value):
+        elif _is_unknown(name, value) and not _is_tls(name, value):
             notes.ignore(service.name, key)
-    _check_places(service, notes)
+    _check_data_dir_and_urls(service, notes)
 
 
-def _refuse_tls(service: Service, notes: Notes) -> None:
+def _reject_tls(service: Service, notes: ImportNotes) -> None:
     """One problem for all TLS settings of a service."""
     settings = service.settings.values.items()
     if keys := [_key(service, n) for n, value in settings if _is_tls(n, value)]:
@@ -115,14 +119,14 @@ def _refuse_tls(service: Service, notes: Notes) -> None:
         notes.reject(service.name, place, "compose_tls", text)
 
 
-def _joins(state: str) -> bool:
+def _joins_existing(state: str) -> bool:
     """A variable that has no value yet is named where it stands, and once."""
-    return state not in {"", "new"} and not fill(state).missing
+    return state not in {"", "new"} and not interpolate(state).missing
 
 
-def _is_unread(name: str, value: str) -> bool:
+def _is_unknown(name: str, value: str) -> bool:
     is_switch_off = name.removeprefix("peer_") in _TLS_SWITCHES
-    return bool(value) and not (name in _READ or name in OPTIONS or is_switch_off)
+    return bool(value) and not (name in _HANDLED or name in OPTIONS or is_switch_off)
 
 
 def _key(service: Service, name: str) -> str:
@@ -140,7 +144,7 @@ def _is_tls(name: str, value: str) -> bool:
     )
 
 
-def _check_places(service: Service, notes: Notes) -> None:
+def _check_data_dir_and_urls(service: Service, notes: ImportNotes) -> None:
     """Where it keeps data and listens is the same for every member of the panel."""
     if not notes.capabilities.containers:
         return
@@ -149,7 +153,7 @@ def _check_places(service: Service, notes: Notes) -> None:
         text = say(
             "In its container, the data directory is {path}, not {old}.",
             path=_DATA_DIR,
-            old=shown(data_dir),
+            old=quote_value(data_dir),
         )
         notes.note_changed(service.name, _key(service, "data_dir"), text)
     if service.networks.is_host:
@@ -163,6 +167,6 @@ def _check_places(service: Service, notes: Notes) -> None:
             text = say(
                 "In its container, it listens on http://0.0.0.0:{port}, not on {old}.",
                 port=port,
-                old=shown(urls),
+                old=quote_value(urls),
             )
             notes.note_changed(service.name, _key(service, name), text)

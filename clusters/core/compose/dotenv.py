@@ -7,17 +7,17 @@ import re
 from collections.abc import Mapping
 from typing import NoReturn
 
-from clusters.core.compose.pasting import UNREADABLE, plain
-from clusters.core.compose.variables import Bounded, fill, put_in
+from clusters.core.compose.pasting import UNREADABLE, normalize_text
+from clusters.core.compose.variables import BoundedLookup, interpolate, substitute_known
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 
 FIELD = "env_file"
 
-_BETWEEN = re.compile(r"(?:\s|#[^\n]*)*")
+_BLANKS_AND_COMMENTS = re.compile(r"(?:\s|#[^\n]*)*")
 _EXPORT = re.compile(r"export[^\S\n]+")
 _NAME = re.compile(r"([^=:\n]*)([=:]?)[^\S\n]*")
-_LETTERS = re.compile(r"[\w.\-\[\]]+")
+_VALID_NAME = re.compile(r"[\w.\-\[\]]+")
 _QUOTED = {
     "'": re.compile(r"'((?:[^'\\]|\\.)*)'", re.DOTALL),
     '"': re.compile(r'"((?:[^"\\]|\\.)*)"', re.DOTALL),
@@ -26,23 +26,23 @@ _PLAIN = re.compile(r"[\w.:/@%+,=-]*")
 _TO_ESCAPE = re.compile(r'[\\"$]')
 _ESCAPE = re.compile(r"\\([abfnrtv$\"\\]|0[0-7]{0,3})")
 # Variables may refer to others repeatedly, so a few lines can expand without limit.
-_MOST_LETTERS = 1024 * 1024
-_NO_BYTE = 256
+_MAX_CHARACTERS = 1024 * 1024
+_BYTE_LIMIT = 256
 _OCTAL = 4  # as in \0101
 _CONTROLS = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
 
 
 def read_env_file(text: str) -> dict[str, str]:
     """Its variables; SpecError names the line that is none."""
-    return _Reader(plain(text)).read()
+    return _Reader(normalize_text(text)).read()
 
 
 def write_env_file(values: Mapping[str, str]) -> str:
     """Lines that are read as these values again."""
-    return "".join(f"{name}={_written(value)}\n" for name, value in values.items())
+    return "".join(f"{name}={_quote_value(value)}\n" for name, value in values.items())
 
 
-def _written(value: str) -> str:
+def _quote_value(value: str) -> str:
     if _PLAIN.fullmatch(value):
         return value
     return '"' + _TO_ESCAPE.sub(r"\\\g<0>", value).replace("\n", "\\n") + '"'
@@ -55,10 +55,12 @@ class _Reader:
         self.text = text
         self.position = 0
         self.known: dict[str, str] = {}
-        self.look_up = Bounded(self.known, _MOST_LETTERS)
+        self.look_up = BoundedLookup(self.known, _MAX_CHARACTERS)
 
     def read(self) -> dict[str, str]:
-        while self._take(_BETWEEN) is not None and self.position < len(self.text):
+        while self._take(_BLANKS_AND_COMMENTS) is not None and self.position < len(
+            self.text
+        ):
             start = self.position
             name, has_value = self._name(start)
             # Without a value it would come from the shell, which is not here.
@@ -75,7 +77,7 @@ class _Reader:
         self._take(_EXPORT)
         found = self._take(_NAME)
         name = found[1].strip() if found else ""
-        if not _LETTERS.fullmatch(name):
+        if not _VALID_NAME.fullmatch(name):
             words = say(
                 "It does not have the form NAME=value that Docker Compose expects."
             )
@@ -95,7 +97,7 @@ class _Reader:
         else:
             value = found[1].replace(f"\\{mark}", mark)
             if mark == '"':
-                value = self._expanded(start, _ESCAPE.sub(_letter, value))
+                value = self._expanded(start, _ESCAPE.sub(_unescape, value))
         if UNREADABLE in value:
             self._fail(start, say("It is not valid UTF-8."))
         return value
@@ -105,11 +107,15 @@ class _Reader:
         if "$" not in value:
             return value
         try:
-            unset = dict.fromkeys(fill(put_in(value, self.look_up)).missing, "")
-            known = put_in(value, lambda name: unset.get(name, self.look_up(name)))
+            unset = dict.fromkeys(
+                interpolate(substitute_known(value, self.look_up)).missing, ""
+            )
+            known = substitute_known(
+                value, lambda name: unset.get(name, self.look_up(name))
+            )
         except OverflowError:
             self._fail(start, say("Its variables expand to too much text."))
-        filled = fill(known)
+        filled = interpolate(known)
         return value if filled.is_invalid or filled.missing else filled.text
 
     def _fail(self, start: int, reason: Text) -> NoReturn:
@@ -118,12 +124,12 @@ class _Reader:
         raise SpecError([Problem(field=FIELD, code="env_file_invalid", text=text)])
 
 
-def _letter(escape: re.Match[str]) -> str:
+def _unescape(escape: re.Match[str]) -> str:
     """A dollar stays one: the search for variables comes after."""
     written = escape[1]
     if written == "$":
         return "$$"
     if written.startswith("0"):
-        code = int(written, 8) if len(written) == _OCTAL else _NO_BYTE
-        return chr(code) if code < _NO_BYTE else escape[0]
+        code = int(written, 8) if len(written) == _OCTAL else _BYTE_LIMIT
+        return chr(code) if code < _BYTE_LIMIT else escape[0]
     return _CONTROLS.get(written, written)

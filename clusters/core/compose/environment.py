@@ -5,18 +5,18 @@ from dataclasses import dataclass
 from typing import Any
 
 from clusters.core.compose.dotenv import FIELD as ENV_FILE
-from clusters.core.compose.keys import BESIDE
-from clusters.core.compose.notes import Notes
-from clusters.core.compose.services import Kind, kind_of
+from clusters.core.compose.keys import ENV_FILE_PATHS
+from clusters.core.compose.notes import ImportNotes
+from clusters.core.compose.services import ServiceKind, classify_service
 from clusters.core.compose.settings import HIDDEN, PREFIX, SECRET
-from clusters.core.compose.shape import MOST_TEXT, read_services
-from clusters.core.compose.variables import Bounded, put_in
+from clusters.core.compose.shape import MAX_TOTAL_LENGTH, read_services
+from clusters.core.compose.variables import BoundedLookup, substitute_known
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 
 # What the panel reads of a service beside its environment; labels and the like keep
 # their variables.
-_READ = frozenset(
+_INTERPOLATED_KEYS = frozenset(
     {
         "command",
         "container_name",
@@ -37,42 +37,46 @@ _READ = frozenset(
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Supplied:
+class ResolvedDocument:
     """A document with its values, and the variables that were needed for it."""
 
     document: Mapping[str, object]
     used: Mapping[str, str]
 
 
-def supply(
+def apply_env_values(
     document: Mapping[str, object], values: Mapping[str, str], repository: str = ""
-) -> Supplied:
+) -> ResolvedDocument:
     """Fill what etcd's services ask for; no other value is in the answer."""
-    services = read_services(document, Notes()) if values else {}
+    services = read_services(document, ImportNotes()) if values else {}
     if not services:  # whoever reads the document says what is wrong with it
-        return Supplied(document=document, used={})
-    look_up = Bounded(values, MOST_TEXT)
+        return ResolvedDocument(document=document, used={})
+    look_up = BoundedLookup(values, MAX_TOTAL_LENGTH)
     try:
-        return _supplied(document, services, look_up, repository)
+        return _resolve_document(document, services, look_up, repository)
     except OverflowError:
         text = say("The values of its variables are too long.")
         problem = Problem(field=ENV_FILE, code="env_file_too_large", text=text)
         raise SpecError([problem]) from None
 
 
-def _supplied(
+def _resolve_document(
     document: Mapping[str, object],
     services: Mapping[str, Mapping[str, object]],
-    look_up: Bounded,
+    look_up: BoundedLookup,
     repository: str,
-) -> Supplied:
-    fillings = {name: _Filling(look_up) for name in services}
+) -> ResolvedDocument:
+    fillings = {name: _Interpolator(look_up) for name in services}
     bodies = {
         name: fillings[name].interpolate_service(body)
         for name, body in services.items()
     }
-    ours = _with_kin(
-        {n for n, b in bodies.items() if kind_of(n, b, repository) != Kind.OTHER},
+    ours = _with_extends_relatives(
+        {
+            n
+            for n, b in bodies.items()
+            if classify_service(n, b, repository) != ServiceKind.OTHER
+        },
         bodies,
     )
     whole = {name: fillings[name].with_env_file(bodies[name]) for name in ours}
@@ -80,15 +84,17 @@ def _supplied(
     written = document["services"]
     others = written if isinstance(written, Mapping) else {}
     filled = {**others, **whole}
-    networks = _Filling(look_up)
+    networks = _Interpolator(look_up)
     found = {**document, "services": filled}
     if ours and "networks" in document:
         found["networks"] = networks.value(document["networks"])
         used |= networks.used
-    return Supplied(document=found, used=used)
+    return ResolvedDocument(document=found, used=used)
 
 
-def _with_kin(ours: set[str], bodies: Mapping[str, Mapping[str, object]]) -> set[str]:
+def _with_extends_relatives(
+    ours: set[str], bodies: Mapping[str, Mapping[str, object]]
+) -> set[str]:
     """With `extends` a service says only a part of what it is."""
     pairs = [
         {name, base}
@@ -107,10 +113,10 @@ def _base(body: Mapping[str, object]) -> str:
     return str(inner or "")
 
 
-class _Filling:
+class _Interpolator:
     """Fills one part of a document and remembers which variables it needed."""
 
-    def __init__(self, look_up: Bounded) -> None:
+    def __init__(self, look_up: BoundedLookup) -> None:
         self._all = look_up
         self.used: dict[str, str] = {}
 
@@ -118,7 +124,7 @@ class _Filling:
         """What a service says itself. By that it is known: one `.env` is often handed
         to all of them."""
         filled: dict[str, object] = {
-            key: self.value(written) if key in _READ else written
+            key: self.value(written) if key in _INTERPOLATED_KEYS else written
             for key, written in body.items()
         }
         if "environment" in body:
@@ -130,7 +136,7 @@ class _Filling:
         filled = dict(body)
         listed = body.get("env_file")
         files = listed if isinstance(listed, list) else [listed]
-        others = [file for file in files if _path(file) not in BESIDE]
+        others = [file for file in files if _path(file) not in ENV_FILE_PATHS]
         if len(others) < len(files):
             filled["env_file"] = others
             filled["environment"] = self._with_settings(body.get("environment"))
@@ -175,7 +181,7 @@ class _Filling:
 
     def value(self, written: object) -> Any:
         if isinstance(written, str):
-            return put_in(written, self._look_up)
+            return substitute_known(written, self._look_up)
         if isinstance(written, Mapping):
             return {key: self.value(inner) for key, inner in written.items()}
         if isinstance(written, list):

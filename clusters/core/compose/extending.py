@@ -3,31 +3,31 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import read_peers
-from clusters.core.compose.settings import SettingsReader, as_written
-from clusters.core.compose.shape import is_sound, read_services
+from clusters.core.compose.settings import SettingsReader, format_scalar
+from clusters.core.compose.shape import check_structure, read_services
 from clusters.core.text import say
 
 Bodies = Mapping[str, Mapping[str, object]]
 
-_DEEPEST = 10
+_MAX_DEPTH = 10
 # Of these the service's own words take the place of the others.
-_WHOLE = frozenset({"command", "entrypoint"})
+_REPLACED_KEYS = frozenset({"command", "entrypoint"})
 
 
-def whole_services(
-    document: Mapping[str, object], notes: Notes
+def resolve_services(
+    document: Mapping[str, object], notes: ImportNotes
 ) -> dict[str, Mapping[str, object]]:
     """Each service with all that it says; what comes from another file is refused.
 
     What is taken over counts again: a few lines may stand for millions of values.
     """
     bodies = read_services(document, notes)
-    whole = {name: _whole(name, bodies, (), notes) for name in bodies}
-    if not is_sound(whole, notes):
+    whole = {name: _resolve(name, bodies, (), notes) for name in bodies}
+    if not check_structure(whole, notes):
         return {}
-    patterns = dict(_patterns(bodies, whole))
+    patterns = dict(_templates(bodies, whole))
     for name, users in patterns.items():
         text = say(
             "Ignored: a template for {services}, not a member.",
@@ -45,18 +45,20 @@ def base_of(body: Mapping[str, object]) -> tuple[str, str]:
     return str(written or ""), ""
 
 
-def _whole(
-    name: str, bodies: Bodies, seen: tuple[str, ...], notes: Notes
+def _resolve(
+    name: str, bodies: Bodies, seen: tuple[str, ...], notes: ImportNotes
 ) -> Mapping[str, object]:
     body = bodies[name]
     base, file = base_of(body)
     if not base or file:
         return body  # the other file is not here: see keys
-    if base not in bodies or base in (*seen, name) or len(seen) >= _DEEPEST:
-        text = say("There is no service named {name} to extend.", name=shown(base))
+    if base not in bodies or base in (*seen, name) or len(seen) >= _MAX_DEPTH:
+        text = say(
+            "There is no service named {name} to extend.", name=quote_value(base)
+        )
         notes.reject(name, "extends", "compose_extends", text)
         return {key: value for key, value in body.items() if key != "extends"}
-    under = _whole(base, bodies, (*seen, name), notes)
+    under = _resolve(base, bodies, (*seen, name), notes)
     own = {key: value for key, value in body.items() if key != "extends"}
     return _merged(under, own)
 
@@ -68,27 +70,27 @@ def _merged(
     merged: dict[str, Any] = dict(under)
     for key, value in own.items():
         before = merged.get(key)
-        if key in _WHOLE or before is None:
+        if key in _REPLACED_KEYS or before is None:
             merged[key] = value
         elif isinstance(before, Mapping) and isinstance(value, Mapping):
             merged[key] = _merged(before, value)
         elif isinstance(before, list | Mapping) and isinstance(value, list | Mapping):
-            merged[key] = [*_listed(before), *_listed(value)]
+            merged[key] = [*_as_list(before), *_as_list(value)]
         else:
             merged[key] = value
     return merged
 
 
-def _listed(written: list[object] | Mapping[str, object]) -> list[object]:
+def _as_list(written: list[object] | Mapping[str, object]) -> list[object]:
     if isinstance(written, list):
         return written
     return [
-        name if value is None else f"{name}={as_written(value)}"
+        name if value is None else f"{name}={format_scalar(value)}"
         for name, value in written.items()
     ]
 
 
-def _patterns(bodies: Bodies, whole: Bodies) -> Iterator[tuple[str, list[str]]]:
+def _templates(bodies: Bodies, whole: Bodies) -> Iterator[tuple[str, list[str]]]:
     """Services that only exist to be extended: no member list has their name."""
     users: dict[str, list[str]] = {}
     for name, body in bodies.items():
@@ -102,9 +104,9 @@ def _patterns(bodies: Bodies, whole: Bodies) -> Iterator[tuple[str, list[str]]]:
 
 
 def _peers(name: str, body: Mapping[str, object]) -> tuple[str, ...]:
-    settings = SettingsReader(name, Notes()).read(body)
+    settings = SettingsReader(name, ImportNotes()).read(body)
     return tuple(read_peers(settings.get("initial_cluster")))
 
 
 def _member(name: str, body: Mapping[str, object]) -> str:
-    return SettingsReader(name, Notes()).read(body).get("name", name)
+    return SettingsReader(name, ImportNotes()).read(body).get("name", name)

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from clusters.core.compose.notes import Notes, shown
-from clusters.core.compose.variables import fill
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.variables import interpolate
 from clusters.core.text import Text, say
 
 # Read elsewhere, with notes of their own.
-READ = frozenset(
+HANDLED_KEYS = frozenset(
     {
         "image",
         "container_name",
@@ -29,17 +29,18 @@ _RESTART = say(
     "The restart policy becomes unless-stopped once the cluster has formed. Until "
     "then, a member that fails is not restarted."
 )
-_STARTED_AGAIN = say("The panel restarts members that exit.")
-_WATCHED = say("Ignored: the panel starts and monitors the members itself.")
+_RESTARTED_BY_PANEL = say("The panel restarts members that exit.")
+_MONITORED = say("Ignored: the panel starts and monitors the members itself.")
 _CONFINED = say(
     "Ignored: the panel runs members without capabilities and with a read-only root "
     "filesystem."
 )
 _NO_CONTAINER = say("Ignored: the members will run as processes on this machine.")
-_LEFT_OUT: dict[str, Text] = {
+_IGNORED_KEYS: dict[str, Text] = {
     "restart": _RESTART,
     **dict.fromkeys(
-        ("healthcheck", "depends_on", "links", "expose", "stop_grace_period"), _WATCHED
+        ("healthcheck", "depends_on", "links", "expose", "stop_grace_period"),
+        _MONITORED,
     ),
     **dict.fromkeys(
         (
@@ -61,11 +62,11 @@ _LEFT_OUT: dict[str, Text] = {
     ),
 }
 # The one file that can be handed over with a Compose file.
-BESIDE = frozenset({".env", "./.env"})
-_TOP = frozenset({"name", "services", "networks", "volumes"})
-_COPIES = ("scale", "deploy")
+ENV_FILE_PATHS = frozenset({".env", "./.env"})
+_TOP_LEVEL_KEYS = frozenset({"name", "services", "networks", "volumes"})
+_REPLICA_KEYS = ("scale", "deploy")
 # Said of containers: a process has none of it.
-_OF_CONTAINERS = (
+_CONTAINER_ONLY_KEYS = (
     "container_name",
     "hostname",
     "networks",
@@ -76,18 +77,18 @@ _OF_CONTAINERS = (
 )
 
 
-def note_keys(service: str, body: Mapping[str, object], notes: Notes) -> None:
+def note_keys(service: str, body: Mapping[str, object], notes: ImportNotes) -> None:
     """Say of each key of an etcd service what becomes of it."""
     for key, value in body.items():
-        if not notes.capabilities.containers and key in _OF_CONTAINERS:
+        if not notes.capabilities.containers and key in _CONTAINER_ONLY_KEYS:
             notes.note_changed(service, key, _NO_CONTAINER)
-        elif key not in READ and not key.startswith("x-"):
+        elif key not in HANDLED_KEYS and not key.startswith("x-"):
             _note_key(service, key, value, notes)
-    _note_copies(service, body, notes)
+    _note_replicas(service, body, notes)
 
 
-def _note_key(service: str, key: str, value: object, notes: Notes) -> None:
-    if key in _LEFT_OUT:
+def _note_key(service: str, key: str, value: object, notes: ImportNotes) -> None:
+    if key in _IGNORED_KEYS:
         notes.note_changed(service, key, _reason(key, notes))
     elif key == "profiles":
         text = say("The service is imported regardless of its profiles.")
@@ -95,79 +96,83 @@ def _note_key(service: str, key: str, value: object, notes: Notes) -> None:
     elif key == "build":
         notes.note_changed(service, key, say("The panel does not build images."))
     elif key == "env_file":
-        _not_seen(service, key, value, notes)
+        _warn_unavailable_files(service, key, value, notes)
     elif key == "extends":
-        refuse_elsewhere(service, value, notes)
-    elif key not in _COPIES:
+        reject_external_extends(service, value, notes)
+    elif key not in _REPLICA_KEYS:
         notes.ignore(service, key)
 
 
-def _reason(key: str, notes: Notes) -> Text:
+def _reason(key: str, notes: ImportNotes) -> Text:
     """Why a key says nothing about a member, where it will run."""
-    reason = _LEFT_OUT[key]
+    reason = _IGNORED_KEYS[key]
     if notes.capabilities.containers or reason not in (_RESTART, _CONFINED):
         return reason
-    return _STARTED_AGAIN if reason == _RESTART else _NO_CONTAINER
+    return _RESTARTED_BY_PANEL if reason == _RESTART else _NO_CONTAINER
 
 
-def is_off(body: Mapping[str, object]) -> bool:
+def is_scaled_to_zero(body: Mapping[str, object]) -> bool:
     """Whether no container of the service would be started."""
-    return _copies(body) == "0"
+    return _replica_count(body) == "0"
 
 
-def note_top_keys(document: Mapping[str, object], notes: Notes) -> None:
+def note_top_keys(document: Mapping[str, object], notes: ImportNotes) -> None:
     """The same for the keys of the file itself."""
     for key, value in document.items():
-        if key in _TOP or key.startswith("x-"):
+        if key in _TOP_LEVEL_KEYS or key.startswith("x-"):
             continue
         if key == "version":
             text = say("Ignored: Compose no longer uses it.")
             notes.note_changed("", key, text)
         elif key == "include":
-            _not_seen("", key, value, notes)
+            _warn_unavailable_files("", key, value, notes)
         else:
             notes.ignore("", key)
 
 
-def _not_seen(service: str, key: str, value: object, notes: Notes) -> None:
+def _warn_unavailable_files(
+    service: str, key: str, value: object, notes: ImportNotes
+) -> None:
     for each in value if isinstance(value, list) else [value]:
         file = str(each.get("path") if isinstance(each, Mapping) else each)
         text = say(
             "The file {value} is not available here. Its settings are ignored.",
-            value=shown(file),
+            value=quote_value(file),
         )
-        if file in BESIDE:
+        if file in ENV_FILE_PATHS:
             text = say("The .env file is missing. Upload it with the Compose file.")
         notes.warn(service, key, text)
 
 
-def refuse_elsewhere(service: str, value: object, notes: Notes) -> None:
+def reject_external_extends(service: str, value: object, notes: ImportNotes) -> None:
     """Another file says what the service is, and it is not here."""
     text = say(
         "Part of this service is defined elsewhere ({value}). Import the complete "
         "file: docker compose config prints it.",
-        value=shown(value),
+        value=quote_value(value),
     )
     notes.reject(service, "extends", "compose_extends", text)
 
 
-def _note_copies(service: str, body: Mapping[str, object], notes: Notes) -> None:
-    count = _copies(body)
+def _note_replicas(
+    service: str, body: Mapping[str, object], notes: ImportNotes
+) -> None:
+    count = _replica_count(body)
     if count not in {"0", "1"}:
         text = say(
             "{count} containers of one service would have the same member name. Write "
             "one service for each member.",
-            count=shown(count),
+            count=quote_value(count),
         )
         notes.reject(service, "deploy", "compose_replicas", text)
     deploy = body.get("deploy", {})
     if not isinstance(deploy, Mapping) or deploy.keys() - {"resources"}:
-        notes.note_changed(service, "deploy", _WATCHED)
+        notes.note_changed(service, "deploy", _MONITORED)
 
 
-def _copies(body: Mapping[str, object]) -> str:
+def _replica_count(body: Mapping[str, object]) -> str:
     """How many containers Compose would start, as it is written."""
     deploy = body.get("deploy")
     settings = deploy if isinstance(deploy, Mapping) else {}
     count = settings.get("replicas", body.get("scale"))
-    return "1" if count is None else fill(str(count)).text
+    return "1" if count is None else interpolate(str(count)).text

@@ -4,16 +4,16 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from clusters.core.compose.notes import Notes, shown
-from clusters.core.compose.settings import as_written, note_variables
-from clusters.core.compose.variables import fill
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.settings import format_scalar, note_variables
+from clusters.core.compose.variables import interpolate
 from clusters.core.container_settings import (
-    LEAST_CPUS,
-    LEAST_MEMORY,
+    MIN_CPUS,
+    MIN_MEMORY,
     is_reserved,
     memory_bytes,
-    tidy_cpus,
-    tidy_memory,
+    normalize_cpus,
+    normalize_memory,
 )
 from clusters.core.text import say
 
@@ -29,11 +29,11 @@ class Limits:
     labels: Mapping[str, str] = field(default_factory=dict)
 
 
-def read_limits(service: str, body: Mapping[str, object], notes: Notes) -> Limits:
+def read_limits(service: str, body: Mapping[str, object], notes: ImportNotes) -> Limits:
     """`mem_limit` and `cpus`, or the same below `deploy`; processes have none."""
     if not notes.capabilities.resource_limits:
         return Limits()
-    deployed = _deployed(body)
+    deployed = _deploy_limits(body)
     memory = body.get("mem_limit", deployed.get("memory"))
     cpus = body.get("cpus", deployed.get("cpus"))
     return Limits(
@@ -43,30 +43,30 @@ def read_limits(service: str, body: Mapping[str, object], notes: Notes) -> Limit
     )
 
 
-def _limit(service: str, key: str, value: object, notes: Notes) -> str:
+def _limit(service: str, key: str, value: object, notes: ImportNotes) -> str:
     """Empty where there is none, or one with which etcd does not work."""
-    written = "" if value is None else as_written(value)
+    written = "" if value is None else format_scalar(value)
     filled = note_variables(notes, (service, key), written)
     if _NO_LIMIT.fullmatch(filled):
         return ""
-    found = (tidy_memory if key == "mem_limit" else tidy_cpus)(filled)
-    if filled and not found and not fill(written).missing:
-        text = say("“{value}” is not valid here.", value=shown(written))
+    found = (normalize_memory if key == "mem_limit" else normalize_cpus)(filled)
+    if filled and not found and not interpolate(written).missing:
+        text = say("“{value}” is not valid here.", value=quote_value(written))
         notes.reject(service, key, "compose_invalid", text)
-    if found and not _is_enough(key, found):
+    if found and not _meets_minimum(key, found):
         text = say("The limit is left out: etcd needs more.")
         notes.note_changed(service, key, text)
         return ""
     return found
 
 
-def _is_enough(key: str, limit: str) -> bool:
+def _meets_minimum(key: str, limit: str) -> bool:
     if key == "mem_limit":
-        return memory_bytes(limit) >= LEAST_MEMORY
-    return float(limit) >= LEAST_CPUS
+        return memory_bytes(limit) >= MIN_MEMORY
+    return float(limit) >= MIN_CPUS
 
 
-def shared_limits(services: Mapping[str, Limits], notes: Notes) -> Limits:
+def shared_limits(services: Mapping[str, Limits], notes: ImportNotes) -> Limits:
     """The limits of the first one, and the labels that all have alike."""
     first, *others = services.values()
     labels = {
@@ -75,35 +75,39 @@ def shared_limits(services: Mapping[str, Limits], notes: Notes) -> Limits:
         if all(other.labels.get(name) == value for other in others)
     }
     for service, limits in services.items():
-        _note(service, "mem_limit", (limits.memory, first.memory), notes)
-        _note(service, "cpus", (limits.cpus, first.cpus), notes)
+        _note_limit(service, "mem_limit", (limits.memory, first.memory), notes)
+        _note_limit(service, "cpus", (limits.cpus, first.cpus), notes)
         _note_labels(service, limits.labels, labels, notes)
     return Limits(memory=first.memory, cpus=first.cpus, labels=labels)
 
 
-def _deployed(body: Mapping[str, object]) -> Mapping[str, object]:
+def _deploy_limits(body: Mapping[str, object]) -> Mapping[str, object]:
     found: object = body
     for key in ("deploy", "resources", "limits"):
         found = found.get(key) if isinstance(found, Mapping) else None
     return found if isinstance(found, Mapping) else {}
 
 
-def _labels(service: str, written: object, notes: Notes) -> Iterator[tuple[str, str]]:
+def _labels(
+    service: str, written: object, notes: ImportNotes
+) -> Iterator[tuple[str, str]]:
     """Without those that mean something to an engine, or have no value yet."""
     pairs: Mapping[str, object] = written if isinstance(written, Mapping) else {}
     if isinstance(written, list):
         split = (str(item).partition("=") for item in written)
         pairs = {name: value for name, _equals, value in split}
     for name, value in pairs.items():
-        filled = fill(as_written("" if value is None else value))
-        if filled.missing or fill(name).missing or is_reserved(name):
-            text = say("The label {name} is left out.", name=shown(name))
+        filled = interpolate(format_scalar("" if value is None else value))
+        if filled.missing or interpolate(name).missing or is_reserved(name):
+            text = say("The label {name} is left out.", name=quote_value(name))
             notes.note_changed(service, "labels", text)
         else:
             yield name, filled.text
 
 
-def _note(service: str, key: str, found: tuple[str, str], notes: Notes) -> None:
+def _note_limit(
+    service: str, key: str, found: tuple[str, str], notes: ImportNotes
+) -> None:
     here, taken = found
     if here == taken:
         if here:
@@ -115,15 +119,15 @@ def _note(service: str, key: str, found: tuple[str, str], notes: Notes) -> None:
 
 
 def _note_labels(
-    service: str, found: Mapping[str, str], taken: Mapping[str, str], notes: Notes
+    service: str, found: Mapping[str, str], taken: Mapping[str, str], notes: ImportNotes
 ) -> None:
     for name in found:
         if name in taken:
-            text = say("The containers get the label {name}.", name=shown(name))
+            text = say("The containers get the label {name}.", name=quote_value(name))
             notes.note_imported(service, "labels", text)
         else:
             text = say(
                 "The label {name} is left out: it is not the same for all members.",
-                name=shown(name),
+                name=quote_value(name),
             )
             notes.note_changed(service, "labels", text)

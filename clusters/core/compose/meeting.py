@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, check_peers, shared_token
 from clusters.core.compose.services import Service
 from clusters.core.meeting import V2_KEYS, DnsKind
@@ -25,8 +25,8 @@ _V3_SINCE = Version(3, 6, 0)
 _PUBLIC_HOST = "discovery.etcd.io"
 _PUBLIC_TOKEN = re.compile(r"/[0-9a-f]{32}")
 # What documentation writes where a token belongs.
-_OPEN = re.compile(r"[{}<>$%\s\[\]]")
-_WORDS = re.compile(
+_PLACEHOLDER_CHARACTERS = re.compile(r"[{}<>$%\s\[\]]")
+_PLACEHOLDER_WORDS = re.compile(
     r"((your|the|some)[-_]?)?(discovery[-_]?)?(token|uuid)([-_]?here)?|x{3,}"
     r"|change[-_]?me|\.{2,}|…",
     re.IGNORECASE,
@@ -35,7 +35,7 @@ _NAME_SERVERS = ("coredns", "dnsmasq", "bind9", "knot", "nsd", "powerdns", "pdns
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Meeting:
+class BootstrapSettings:
     """The mode, and what a request needs to be told of it.
 
     `url` and `endpoints` are those of the file, fresh or not.
@@ -49,9 +49,11 @@ class Meeting:
     is_fresh_looking: bool = False
 
 
-def split_stores(services: Sequence[Service], notes: Notes) -> tuple[Service, ...]:
+def exclude_stores(
+    services: Sequence[Service], notes: ImportNotes
+) -> tuple[Service, ...]:
     """The services that are members; a discovery store among them is none."""
-    met_at = {host for service in services for host in _hosts_of(service)}
+    met_at = {host for service in services for host in _discovery_hosts(service)}
     members = []
     for service in services:
         if not _own_modes(service) and met_at & service.names:
@@ -66,12 +68,12 @@ def split_stores(services: Sequence[Service], notes: Notes) -> tuple[Service, ..
     return tuple(members)
 
 
-def read_meeting(
+def read_bootstrap(
     members: Sequence[Peer],
     others: Sequence[str],
     version: str,
-    notes: Notes,
-) -> Meeting:
+    notes: ImportNotes,
+) -> BootstrapSettings:
     """The one mode of all members. `others` are the images of other services."""
     modes = {peer.service.name: _own_modes(peer.service) for peer in members}
     found = {mode for own in modes.values() for mode in own}
@@ -86,21 +88,21 @@ def read_meeting(
         text = say("The members use different bootstrap modes: {names}.", names=names)
         notes.reject("", "", "compose_modes_differ", text)
     if len(found) > 1:
-        return Meeting()
+        return BootstrapSettings()
     match next(iter(found), BootstrapMode.STATIC):
         case BootstrapMode.DISCOVERY_V2:
-            return _by_url(members, notes)
+            return _read_url_discovery(members, notes)
         case BootstrapMode.DISCOVERY_V3:
-            return _by_v3(members, version, notes)
+            return _read_v3_discovery(members, version, notes)
         case BootstrapMode.DNS_SRV:
-            return _by_srv(members, others, notes)
+            return _read_srv_discovery(members, others, notes)
         case _:
             check_peers(members, notes)
             token = shared_token(members, notes)
-            return Meeting(token=token)
+            return BootstrapSettings(token=token)
 
 
-def looks_fresh(url: str) -> bool:
+def has_real_token(url: str) -> bool:
     """Whether a discovery URL could be used: no place is left for a token in it."""
     try:
         parts = urlsplit(url)
@@ -110,13 +112,15 @@ def looks_fresh(url: str) -> bool:
     path = parts.path.rstrip("/")
     if not host or path == V2_KEYS or not _is_token(path.rpartition("/")[2]):
         return False
-    if _OPEN.search(url):
+    if _PLACEHOLDER_CHARACTERS.search(url):
         return False
     return host != _PUBLIC_HOST or _PUBLIC_TOKEN.fullmatch(parts.path) is not None
 
 
 def _is_token(written: str) -> bool:
-    return bool(written) and not (_OPEN.search(written) or _WORDS.fullmatch(written))
+    return bool(written) and not (
+        _PLACEHOLDER_CHARACTERS.search(written) or _PLACEHOLDER_WORDS.fullmatch(written)
+    )
 
 
 def _own_modes(service: Service) -> set[BootstrapMode]:
@@ -129,7 +133,7 @@ def _has_discovery(service: Service) -> bool:
     return any(service.settings.get(name) for name in _MODE_OF if "disc" in name)
 
 
-def _hosts_of(service: Service) -> set[str]:
+def _discovery_hosts(service: Service) -> set[str]:
     settings = service.settings
     written = [settings.get("discovery"), *_endpoints(service)]
     return {_host(url) for url in written if url}
@@ -145,7 +149,7 @@ def _endpoints(service: Service) -> tuple[str, ...]:
     return tuple(url.strip() for url in written.split(",") if url.strip())
 
 
-def _same(members: Sequence[Peer], setting: str, notes: Notes) -> str:
+def _shared_setting(members: Sequence[Peer], setting: str, notes: ImportNotes) -> str:
     """A setting that must be the same for all of them, byte for byte."""
     first = members[0]
     value = first.service.settings.get(setting)
@@ -155,8 +159,8 @@ def _same(members: Sequence[Peer], setting: str, notes: Notes) -> str:
             text = say(
                 "{value} here but {other} in {service}: the members would not form "
                 "one cluster.",
-                value=shown(other or "-"),
-                other=shown(value or "-"),
+                value=quote_value(other or "-"),
+                other=quote_value(value or "-"),
                 service=first.service.name,
             )
             key = setting.replace("_", "-")
@@ -164,26 +168,32 @@ def _same(members: Sequence[Peer], setting: str, notes: Notes) -> str:
     return value
 
 
-def _by_url(members: Sequence[Peer], notes: Notes) -> Meeting:
-    url = _same(members, "discovery", notes)
+def _read_url_discovery(
+    members: Sequence[Peer], notes: ImportNotes
+) -> BootstrapSettings:
+    url = _shared_setting(members, "discovery", notes)
     is_public = V2_KEYS not in url and "://" in url
     mode = BootstrapMode.DISCOVERY_PUBLIC if is_public else BootstrapMode.DISCOVERY_V2
-    fresh = looks_fresh(url)
+    fresh = has_real_token(url)
     if fresh:
-        text = say("Members use the discovery URL {url}.", url=shown(url))
-        _for_all(members, "discovery", notes.note_imported, text)
+        text = say("Members use the discovery URL {url}.", url=quote_value(url))
+        _note_for_all(members, "discovery", notes.note_imported, text)
     else:
         text = say(
             "{url} does not contain a token. A new one will be used.",
-            url=shown(url),
+            url=quote_value(url),
         )
-        _for_all(members, "discovery", notes.note_changed, text)
+        _note_for_all(members, "discovery", notes.note_changed, text)
     discovery = DiscoveryRequest(url=url) if fresh else NO_DISCOVERY
-    return Meeting(mode=mode, discovery=discovery, url=url, is_fresh_looking=fresh)
+    return BootstrapSettings(
+        mode=mode, discovery=discovery, url=url, is_fresh_looking=fresh
+    )
 
 
-def _by_v3(members: Sequence[Peer], version: str, notes: Notes) -> Meeting:
-    token = _same(members, "discovery_token", notes)
+def _read_v3_discovery(
+    members: Sequence[Peer], version: str, notes: ImportNotes
+) -> BootstrapSettings:
+    token = _shared_setting(members, "discovery_token", notes)
     for peer in members:
         _check_v3(peer.service, version, notes)
     endpoints = tuple(dict.fromkeys(e for p in members for e in _endpoints(p.service)))
@@ -191,17 +201,17 @@ def _by_v3(members: Sequence[Peer], version: str, notes: Notes) -> Meeting:
     if fresh:
         text = say(
             "Members use the discovery token {token} at {endpoints}.",
-            token=shown(token),
-            endpoints=shown(endpoints),
+            token=quote_value(token),
+            endpoints=quote_value(endpoints),
         )
-        _for_all(members, "discovery-token", notes.note_imported, text)
+        _note_for_all(members, "discovery-token", notes.note_imported, text)
     else:
         text = say(
             "“{token}” is a placeholder, not a token. A new one will be used.",
             token=token[:80],
         )
-        _for_all(members, "discovery-token", notes.note_changed, text)
-    return Meeting(
+        _note_for_all(members, "discovery-token", notes.note_changed, text)
+    return BootstrapSettings(
         mode=BootstrapMode.DISCOVERY_V3,
         discovery=DiscoveryRequest(token=token) if fresh else NO_DISCOVERY,
         url=endpoints[0] if endpoints else "",
@@ -210,7 +220,7 @@ def _by_v3(members: Sequence[Peer], version: str, notes: Notes) -> Meeting:
     )
 
 
-def _check_v3(service: Service, version: str, notes: Notes) -> None:
+def _check_v3(service: Service, version: str, notes: ImportNotes) -> None:
     for name in ("discovery_token", "discovery_endpoints"):
         if not service.settings.get(name):
             text = say("etcd needs both a discovery token and discovery endpoints.")
@@ -226,12 +236,14 @@ def _check_v3(service: Service, version: str, notes: Notes) -> None:
         notes.warn(service.name, "environment", text)
 
 
-def _by_srv(members: Sequence[Peer], others: Sequence[str], notes: Notes) -> Meeting:
-    domain = _same(members, "discovery_srv", notes)
-    service_name = _same(members, "discovery_srv_name", notes)
+def _read_srv_discovery(
+    members: Sequence[Peer], others: Sequence[str], notes: ImportNotes
+) -> BootstrapSettings:
+    domain = _shared_setting(members, "discovery_srv", notes)
+    service_name = _shared_setting(members, "discovery_srv_name", notes)
     token = shared_token(members, notes)
-    text = say("Members use the SRV records of {domain}.", domain=shown(domain))
-    _for_all(members, "discovery-srv", notes.note_imported, text)
+    text = say("Members use the SRV records of {domain}.", domain=quote_value(domain))
+    _note_for_all(members, "discovery-srv", notes.note_imported, text)
     has_server = any(name in image for image in others for name in _NAME_SERVERS)
     if has_server:
         text = say(
@@ -246,10 +258,12 @@ def _by_srv(members: Sequence[Peer], others: Sequence[str], notes: Notes) -> Mee
         dns=(DnsKind.MANAGED if has_server else DnsKind.EXTERNAL).value,
         name_servers=() if has_server else tuple(servers),
     )
-    return Meeting(mode=BootstrapMode.DNS_SRV, token=token, discovery=discovery)
+    return BootstrapSettings(
+        mode=BootstrapMode.DNS_SRV, token=token, discovery=discovery
+    )
 
 
-def _for_all(
+def _note_for_all(
     members: Sequence[Peer],
     key: str,
     note: Callable[[str, str, Text], None],

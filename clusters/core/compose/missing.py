@@ -5,9 +5,9 @@ from collections.abc import Iterable
 from clusters.core.errors import Problem
 from clusters.core.text import NOTHING, Text, quote, say
 
-_LONGEST_PLACES = 200
+_MAX_LOCATIONS_LENGTH = 200
 # Problems that do not follow from a missing value.
-CERTAIN = frozenset(
+INDEPENDENT_PROBLEMS = frozenset(
     {
         "compose_config_file",
         "compose_extends",
@@ -18,7 +18,7 @@ CERTAIN = frozenset(
 )
 
 
-class Missing:
+class MissingVariable:
     """One variable."""
 
     def __init__(self, name: str) -> None:
@@ -47,7 +47,7 @@ class Missing:
         text = say(
             "{place}: The variable {name} has no value. Set it in the Compose file or "
             "in the .env file that you upload with it.",
-            place=quote(places, _LONGEST_PLACES),
+            place=quote(places, _MAX_LOCATIONS_LENGTH),
             name=self.name,
         )
         if self._hint:

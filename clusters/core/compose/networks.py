@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.settings import note_variables
 from clusters.core.text import say
 
@@ -27,7 +27,7 @@ def read_networks(
     service: str,
     body: Mapping[str, object],
     document: Mapping[str, object],
-    notes: Notes,
+    notes: ImportNotes,
 ) -> Networks:
     """Which networks a service is on, and what it is called there."""
     mode = body.get("network_mode")
@@ -36,21 +36,21 @@ def read_networks(
     if mode is not None:
         text = say(
             "The cluster gets its own network instead of {name}.",
-            name=shown(mode),
+            name=quote_value(mode),
         )
         if notes.capabilities.networks:
             notes.note_changed(service, "network_mode", text)
         return Networks()
-    top = _top(document)
+    top = _top_level_networks(document)
     written = body.get("networks")
     if not written and DEFAULT in top:
         written = [DEFAULT]
-    listed = dict(_listed(service, written, notes))
+    listed = dict(_network_entries(service, written, notes))
     existing, own, aliases = [], [], []
     addresses: list[str] = []
     for key, settings in listed.items():
         place = (service, "networks")
-        name = note_variables(notes, place, existing_name(key, document))
+        name = note_variables(notes, place, external_network_name(key, document))
         existing += [name] if name else []
         own += [] if name else [key]
         aliases += _aliases(settings)
@@ -63,7 +63,7 @@ def read_networks(
     )
 
 
-def keys_of(body: Mapping[str, object]) -> tuple[str, ...]:
+def service_network_keys(body: Mapping[str, object]) -> tuple[str, ...]:
     """The keys of the networks that a service is on."""
     written = body.get("networks")
     if isinstance(written, list | Mapping) and written:
@@ -73,12 +73,12 @@ def keys_of(body: Mapping[str, object]) -> tuple[str, ...]:
 
 def network_keys(document: Mapping[str, object]) -> tuple[str, ...]:
     """The keys of all networks that the file names."""
-    return tuple(_top(document))
+    return tuple(_top_level_networks(document))
 
 
-def existing_name(key: str, document: Mapping[str, object]) -> str:
+def external_network_name(key: str, document: Mapping[str, object]) -> str:
     """The real name of an external network; empty for one that Compose makes."""
-    written = _top(document).get(key)
+    written = _top_level_networks(document).get(key)
     settings = written if isinstance(written, Mapping) else {}
     external = settings.get("external")
     if not external or str(external).lower() == "false":
@@ -87,13 +87,13 @@ def existing_name(key: str, document: Mapping[str, object]) -> str:
     return str(settings.get("name") or inner or key)
 
 
-def _top(document: Mapping[str, object]) -> Mapping[str, object]:
+def _top_level_networks(document: Mapping[str, object]) -> Mapping[str, object]:
     known = document.get("networks")
     return known if isinstance(known, Mapping) else {}
 
 
-def _listed(
-    service: str, written: object, notes: Notes
+def _network_entries(
+    service: str, written: object, notes: ImportNotes
 ) -> Iterator[tuple[str, Mapping[str, object]]]:
     match written:
         case None:
@@ -104,12 +104,12 @@ def _listed(
             for key, settings in written.items():
                 yield str(key), settings if isinstance(settings, Mapping) else {}
         case _:
-            text = say("“{value}” is not valid here.", value=shown(written))
+            text = say("“{value}” is not valid here.", value=quote_value(written))
             notes.reject(service, "networks", "compose_invalid", text)
 
 
 def _addresses(
-    service: str, settings: Mapping[str, object], notes: Notes
+    service: str, settings: Mapping[str, object], notes: ImportNotes
 ) -> Iterator[str]:
     for key in ("ipv4_address", "ipv6_address"):
         if settings.get(key):
@@ -117,7 +117,7 @@ def _addresses(
             text = say(
                 "The fixed address {address} is not imported: members reach one "
                 "another by name.",
-                address=shown(settings[key]),
+                address=quote_value(settings[key]),
             )
             if notes.capabilities.networks:
                 notes.note_changed(service, "networks", text)

@@ -5,20 +5,20 @@ from dataclasses import dataclass
 from typing import Any
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
-from clusters.core.compose.missing import CERTAIN, Missing
+from clusters.core.compose.missing import INDEPENDENT_PROBLEMS, MissingVariable
 from clusters.core.errors import Problem
 from clusters.core.text import NOTHING, Text, quote, say
 
 FIELD = "compose"
-_SHOWN = 80
-_LONGEST_KEY = 120
+_MAX_VALUE_LENGTH = 80
+_MAX_KEY_LENGTH = 120
 # More would not be read, and a hostile file could cause any number of them.
-_MOST_LINES = 300
-_MOST_PROBLEMS = 50
+_MAX_NOTES = 300
+_MAX_PROBLEMS = 50
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Line:
+class ImportNote:
     """One sentence about a key of some services; without services, of the file."""
 
     services: tuple[str, ...]
@@ -38,26 +38,26 @@ class Line:
         }
 
 
-class Pages:
+class NoteList:
     """Lines in the order they came; what is said of several services is said once."""
 
     def __init__(self) -> None:
-        self._lines: dict[tuple[str, str], Line] = {}
+        self._lines: dict[tuple[str, str], ImportNote] = {}
 
     def add(self, service: str, key: str, text: Text) -> None:
-        key = printable(key)[:_LONGEST_KEY]
+        key = printable(key)[:_MAX_KEY_LENGTH]
         same = (key, str(text))
-        if same not in self._lines and len(self._lines) >= _MOST_LINES:
+        if same not in self._lines and len(self._lines) >= _MAX_NOTES:
             return
         before = self._lines[same].services if same in self._lines else ()
         services = (*before, service) if service and service not in before else before
-        self._lines[same] = Line(services=services, key=key, text=text)
+        self._lines[same] = ImportNote(services=services, key=key, text=text)
 
-    def lines(self) -> tuple[Line, ...]:
+    def lines(self) -> tuple[ImportNote, ...]:
         return tuple(self._lines.values())
 
 
-class Notes:
+class ImportNotes:
     """Everything noted while a file is read.
 
     `capabilities` are those of the target hosts; they decide which notes apply.
@@ -65,11 +65,11 @@ class Notes:
 
     def __init__(self, *, capabilities: HostCapabilities = DOCKER_HOST) -> None:
         self.capabilities = capabilities
-        self._understood = Pages()
-        self._changed = Pages()
-        self._not_understood = Pages()
+        self._understood = NoteList()
+        self._changed = NoteList()
+        self._not_understood = NoteList()
         self._problems: dict[str, Problem] = {}
-        self._missing: dict[str, Missing] = {}
+        self._missing: dict[str, MissingVariable] = {}
 
     def note_imported(self, service: str, key: str, text: Text) -> None:
         self._understood.add(service, key, text)
@@ -84,7 +84,7 @@ class Notes:
 
     def ignore_value(self, service: str, key: str, value: object) -> None:
         """The key is known, but not this value of it."""
-        text = say("Ignored: “{value}” is not recognized.", value=shown(value))
+        text = say("Ignored: “{value}” is not recognized.", value=quote_value(value))
         self._not_understood.add(service, key, text)
 
     def warn(self, service: str, key: str, text: Text) -> None:
@@ -93,9 +93,11 @@ class Notes:
 
     def reject(self, service: str, key: str, code: str, text: Text) -> None:
         """It stops the import."""
-        if len(self._problems) >= _MOST_PROBLEMS:
+        if len(self._problems) >= _MAX_PROBLEMS:
             return
-        place = Line(services=(service,) if service else (), key=key, text=text).place
+        place = ImportNote(
+            services=(service,) if service else (), key=key, text=text
+        ).place
         sentence = say("{place}: {reason}", place=quote(place, 200), reason=text)
         whole = sentence if place else text
         problem = Problem(field=FIELD, code=code, text=whole)
@@ -105,21 +107,21 @@ class Notes:
         self, service: str, key: str, variable: str, hint: Text = NOTHING
     ) -> None:
         """A variable has no value: it stops the import, once for all its places."""
-        if variable in self._missing or len(self._missing) < _MOST_PROBLEMS:
-            self._missing.setdefault(variable, Missing(variable)).add(
+        if variable in self._missing or len(self._missing) < _MAX_PROBLEMS:
+            self._missing.setdefault(variable, MissingVariable(variable)).add(
                 service, key, hint
             )
 
     @property
-    def understood(self) -> tuple[Line, ...]:
+    def understood(self) -> tuple[ImportNote, ...]:
         return self._reliable_notes(self._understood)
 
     @property
-    def changed(self) -> tuple[Line, ...]:
+    def changed(self) -> tuple[ImportNote, ...]:
         return self._reliable_notes(self._changed)
 
     @property
-    def not_understood(self) -> tuple[Line, ...]:
+    def not_understood(self) -> tuple[ImportNote, ...]:
         return self._reliable_notes(self._not_understood)
 
     @property
@@ -132,7 +134,7 @@ class Notes:
             *problems,
         )
 
-    def _reliable_notes(self, pages: Pages) -> tuple[Line, ...]:
+    def _reliable_notes(self, pages: NoteList) -> tuple[ImportNote, ...]:
         """Without what may follow from a value that is not known yet."""
         lines = pages.lines()
         for missing in self._missing.values():
@@ -145,7 +147,7 @@ class Notes:
         return lines
 
     def _is_certain(self, code: str, text: Text) -> bool:
-        return code in CERTAIN and not self._mentions_missing(text)
+        return code in INDEPENDENT_PROBLEMS and not self._mentions_missing(text)
 
     def _mentions_missing(self, text: Text) -> bool:
         return any(
@@ -157,16 +159,16 @@ def printable(words: str) -> str:
     return "".join(c if c.isprintable() else " " for c in words)
 
 
-def shown(value: object) -> Text:
+def quote_value(value: object) -> Text:
     """A value of the file, short enough for a line."""
     if isinstance(value, Mapping):
-        return quote(", ".join(str(key) for key in value), _SHOWN)
+        return quote(", ".join(str(key) for key in value), _MAX_VALUE_LENGTH)
     if isinstance(value, list | tuple):
-        return quote(", ".join(_first(item) for item in value), _SHOWN)
-    return quote(str(value), _SHOWN)
+        return quote(", ".join(_first_value(item) for item in value), _MAX_VALUE_LENGTH)
+    return quote(str(value), _MAX_VALUE_LENGTH)
 
 
-def _first(item: object) -> str:
+def _first_value(item: object) -> str:
     """An entry that is written long is known by its first word."""
     words = [*item.values()] if isinstance(item, Mapping) else [item]
     return str(words[0]) if words else ""

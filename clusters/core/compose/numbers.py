@@ -7,36 +7,36 @@ from math import isfinite
 
 _DATE = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})")
 _FLOAT = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
-_WHOLE = re.compile(
+_INTEGER = re.compile(
     r"(?P<sign>[-+]?)(?:0[xX](?P<x>[0-9a-fA-F]+)|0[oO]?(?P<o>[0-7]+)"
     r"|0[bB](?P<b>[01]+)|(?P<d>0|[1-9][0-9]*))"
 )
 _BASES = {"x": 16, "o": 8, "b": 2, "d": 10}
-_LARGEST_WHOLE = 2**64
+_INTEGER_LIMIT = 2**64
 _MONTHS = 12
-_LONGEST = 40  # a longer one is no number that a program could mean
+_MAX_LENGTH = 40  # a longer one is no number that a program could mean
 # From this power of ten on, and below that one, Compose writes an exponent.
 _FIRST_LARGE, _LAST_SMALL = 6, -5
 
 
-def as_compose_writes(plain: str) -> str:
+def format_plain_scalar(plain: str) -> str:
     """`10_000` is 10000, `014` is 12, and `1e6` is 1e+06; a text stays as it is.
 
     So `22:22`, `yes` and `1.2.3` stay: they are numbers and switches in YAML 1.1 only.
     """
-    if len(plain) > _LONGEST or plain.startswith("_"):
+    if len(plain) > _MAX_LENGTH or plain.startswith("_"):
         return plain
     if day := _DATE.fullmatch(plain):
         return _midnight(*map(int, day.groups())) or plain
     digits = plain.replace("_", "")
-    whole = _WHOLE.fullmatch(digits)
+    whole = _INTEGER.fullmatch(digits)
     if whole is not None and plain != "-0":
         base = whole.lastgroup or "d"
         value = int(whole[base], _BASES[base]) * (-1 if whole["sign"] == "-" else 1)
-        if -_LARGEST_WHOLE / 2 <= value < _LARGEST_WHOLE:
+        if -_INTEGER_LIMIT / 2 <= value < _INTEGER_LIMIT:
             return str(value)
     is_number = _FLOAT.fullmatch(digits) and isfinite(float(digits))
-    return _fraction(digits) if is_number else plain
+    return _format_float(digits) if is_number else plain
 
 
 def _midnight(year: int, month: int, day: int) -> str:
@@ -44,7 +44,7 @@ def _midnight(year: int, month: int, day: int) -> str:
     return f"{year:04}-{month:02}-{day:02} 00:00:00 +0000 UTC" if is_day else ""
 
 
-def _fraction(digits: str) -> str:
+def _format_float(digits: str) -> str:
     """With as few digits as tell it from its neighbours."""
     value = float(digits)
     if value == 0:

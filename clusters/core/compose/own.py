@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from clusters.core.compose.notes import Notes, shown
-from clusters.core.compose.variables import fill
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.variables import interpolate
 from clusters.core.images import full_reference, split_reference
 from clusters.core.meeting import DnsKind, StoreProtocol
 from clusters.core.placement import is_object_name
@@ -19,14 +19,14 @@ from clusters.core.spec import BY_URL, BootstrapMode, ClusterSpec
 from clusters.core.text import say
 
 KEY = "x-etcdpanel"
-_LISTS = frozenset({"name_servers", "addresses"})
-_WORDS = frozenset(
+_LIST_FIELDS = frozenset({"name_servers", "addresses"})
+_TEXT_FIELDS = frozenset(
     {"store", "url", "token", "service", "domain", "service_name", "dns", "subnet"}
 )
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class OwnNote:
+class ExportMetadata:
     """What was asked of the panel when the cluster was made."""
 
     bootstrap: BootstrapMode
@@ -37,7 +37,7 @@ class OwnNote:
     volume: str = ""
 
 
-def own_note(spec: ClusterSpec) -> dict[str, Any]:
+def build_export_metadata(spec: ClusterSpec) -> dict[str, Any]:
     """The block of a cluster; only what is set."""
     asked = _discovery(spec)
     told = {
@@ -71,7 +71,9 @@ def _discovery(spec: ClusterSpec) -> dict[str, Any]:
     return {key: value for key, value in kept.items() if value}
 
 
-def read_own_note(document: Mapping[str, object], notes: Notes) -> OwnNote | None:
+def read_export_metadata(
+    document: Mapping[str, object], notes: ImportNotes
+) -> ExportMetadata | None:
     """The block of a file, when it has one that can be read."""
     written = document.get(KEY)
     if not isinstance(written, Mapping):
@@ -83,7 +85,7 @@ def read_own_note(document: Mapping[str, object], notes: Notes) -> OwnNote | Non
     volume = _text(written, "volume")
     text = say("The panel exported this file. Its bootstrap mode is {mode}.", mode=mode)
     notes.note_imported("", KEY, text)
-    return OwnNote(
+    return ExportMetadata(
         bootstrap=BootstrapMode(mode),
         discovery=_read_discovery(written.get("discovery")),
         token=_text(written, "token"),
@@ -93,19 +95,21 @@ def read_own_note(document: Mapping[str, object], notes: Notes) -> OwnNote | Non
     )
 
 
-def asked_image(note: OwnNote | None, reference: str, version: str) -> str | None:
+def get_requested_image(
+    note: ExportMetadata | None, reference: str, version: str
+) -> str | None:
     """The image as it was asked for, when the services still run just that one."""
     if note is None or not note.image or split_reference(note.image) is None:
         return None
     return note.image if full_reference(note.image, "", version) == reference else None
 
 
-def note_renewal(note: OwnNote, notes: Notes) -> None:
+def note_spent_token(note: ExportMetadata, notes: ImportNotes) -> None:
     if note.discovery.url or note.discovery.token:
         value = note.discovery.url or note.discovery.token
         text = say(
             "The exported cluster already used {value}. This one needs a new one.",
-            value=shown(value),
+            value=quote_value(value),
         )
         notes.note_changed("", KEY, text)
 
@@ -113,15 +117,15 @@ def note_renewal(note: OwnNote, notes: Notes) -> None:
 def _read_discovery(written: object) -> DiscoveryRequest:
     if not isinstance(written, Mapping):
         return NO_DISCOVERY
-    words = {name: _text(written, name) for name in _WORDS}
+    words = {name: _text(written, name) for name in _TEXT_FIELDS}
     words["dns"] = _one_of(DnsKind, words["dns"])
-    lists = {name: _list(written.get(name)) for name in _LISTS}
+    lists = {name: _list(written.get(name)) for name in _LIST_FIELDS}
     return DiscoveryRequest(**words, **lists)  # type: ignore[arg-type]
 
 
 def _text(written: Mapping[Any, object], name: str) -> str:
     value = written.get(name)
-    return fill(value).text if isinstance(value, str) else ""
+    return interpolate(value).text if isinstance(value, str) else ""
 
 
 def _one_of(kinds: type[StrEnum], written: str) -> str:

@@ -9,7 +9,7 @@ from clusters.core.text import say
 # What stands where bytes were no letter of UTF-8.
 UNREADABLE = "\N{REPLACEMENT CHARACTER}"
 
-_MARKS = (
+_BYTE_ORDER_MARKS = (
     (b"\xef\xbb\xbf", "utf-8"),
     (b"\xff\xfe\x00\x00", "utf-32-le"),
     (b"\x00\x00\xfe\xff", "utf-32-be"),
@@ -37,7 +37,7 @@ def decode(content: bytes) -> str:
 
     In a comment they harm nobody; elsewhere whoever reads the text has to refuse it.
     """
-    for mark, encoding in _MARKS:
+    for mark, encoding in _BYTE_ORDER_MARKS:
         if content.startswith(mark):
             return content[len(mark) :].decode(encoding, "replace")
     for pattern, encoding in _UNMARKED:
@@ -46,7 +46,7 @@ def decode(content: bytes) -> str:
     return content.decode("utf-8", "replace")
 
 
-def plain(text: str) -> str:
+def normalize_text(text: str) -> str:
     """One kind of line end and of space, and nothing that cannot be seen."""
     text = text.replace("\r\n", "\n").replace("\r", "\n")
     return _INVISIBLE.sub("", _SPACES.sub(" ", text))
@@ -57,7 +57,7 @@ def without_fences(text: str, *, field: str) -> str:
     keeps its number. SpecError when it is not clear which block is meant."""
     lines = text.split("\n")
     fences = [number for number, line in enumerate(lines) if _FENCE.fullmatch(line)]
-    if not fences or not _begins_with(lines, fences[0]):
+    if not fences or not _is_real_fence(lines, fences[0]):
         return text
     blocks = _blocks(lines, fences)
     named = [b for b in blocks if any(map(_SERVICES.match, lines[b.start : b.stop]))]
@@ -74,7 +74,7 @@ def without_fences(text: str, *, field: str) -> str:
     return "\n".join(line if n in kept else "" for n, line in enumerate(lines))
 
 
-def _begins_with(lines: Sequence[str], fence: int) -> bool:
+def _is_real_fence(lines: Sequence[str], fence: int) -> bool:
     """Whether a fence is one: within a value of YAML it would be indented."""
     before = any(line.strip() and line.lstrip()[0] != "#" for line in lines[:fence])
     return not before or not lines[fence][0].isspace()

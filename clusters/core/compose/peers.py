@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_address
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.services import Service
 from clusters.core.text import say
 
@@ -18,7 +18,7 @@ _EVERY_ADDRESS = "0.0.0.0"  # noqa: S104 (compared, not bound)
 # etcd resolves every name but this one, which never leads to another machine.
 _LOCAL = "localhost"
 # Each is compared with each; no member has more.
-_MOST_URLS = 16
+_MAX_URLS = 16
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,7 +41,7 @@ def read_peers(written: str) -> dict[str, tuple[str, ...]]:
     return peers
 
 
-def shared_token(members: Sequence[Peer], notes: Notes) -> str:
+def shared_token(members: Sequence[Peer], notes: ImportNotes) -> str:
     """The cluster token of all; etcd's own default when the file names none."""
     tokens = {
         peer.service.name: peer.service.settings.get(
@@ -57,18 +57,18 @@ def shared_token(members: Sequence[Peer], notes: Notes) -> str:
                 "{service} has the token {token}, but {other} has {first}: they would "
                 "not form one cluster.",
                 service=service,
-                token=shown(token),
+                token=quote_value(token),
                 other=next(iter(tokens)),
-                first=shown(first),
+                first=quote_value(first),
             )
             notes.reject(service, "initial-cluster-token", "compose_token", text)
-    text = say("The cluster token is {token}.", token=shown(first))
+    text = say("The cluster token is {token}.", token=quote_value(first))
     for service in tokens:
         notes.note_imported(service, "initial-cluster-token", text)
     return first
 
 
-def check_peers(members: Sequence[Peer], notes: Notes) -> None:
+def check_peers(members: Sequence[Peer], notes: ImportNotes) -> None:
     """Name every contradiction between what the members say of one another."""
     voters = [peer for peer in members if not peer.is_proxy]
     listed = {
@@ -76,28 +76,30 @@ def check_peers(members: Sequence[Peer], notes: Notes) -> None:
         for peer in voters
     }
     if len(voters) > 1 and not all(listed.values()):
-        _alone([p for p in voters if not listed[p.written]], notes)
+        _reject_standalone([p for p in voters if not listed[p.written]], notes)
         return
-    if absent := _absent(listed):
+    if absent := _members_not_in_file(listed):
         text = say(
             "This file has {count} of {all} members; {others} are probably in the "
             "files of other hosts. Put all services into one file and choose the "
             "hosts here.",
             count=len(listed),
             all=len(listed) + len(absent),
-            others=shown(absent),
+            others=quote_value(absent),
         )
         notes.reject("", KEY, "compose_member_unknown", text)
         return
     for peer in voters:
         peers = listed[peer.written]
         if peers:
-            _check_one(peer, peers, voters, notes)
+            _check_member(peer, peers, voters, notes)
     if listed and any(listed.values()):
-        _check_same(listed, voters, notes)
+        _check_lists_agree(listed, voters, notes)
 
 
-def _absent(listed: Mapping[str, Mapping[str, tuple[str, ...]]]) -> list[str]:
+def _members_not_in_file(
+    listed: Mapping[str, Mapping[str, tuple[str, ...]]],
+) -> list[str]:
     """Members that all know and the file does not have, when no more is wrong."""
     named = [{*peers} for peers in listed.values()]
     are_agreed = all(names == named[0] for names in named)
@@ -106,7 +108,7 @@ def _absent(listed: Mapping[str, Mapping[str, tuple[str, ...]]]) -> list[str]:
     return sorted(named[0] - {*listed})
 
 
-def _alone(peers: Sequence[Peer], notes: Notes) -> None:
+def _reject_standalone(peers: Sequence[Peer], notes: ImportNotes) -> None:
     for peer in peers:
         text = say(
             "{service} has neither --initial-cluster nor a discovery setting, so it "
@@ -116,28 +118,32 @@ def _alone(peers: Sequence[Peer], notes: Notes) -> None:
         notes.reject(peer.service.name, KEY, "compose_not_one_cluster", text)
 
 
-def _check_one(
+def _check_member(
     peer: Peer,
     peers: Mapping[str, tuple[str, ...]],
     voters: Sequence[Peer],
-    notes: Notes,
+    notes: ImportNotes,
 ) -> None:
     service = peer.service.name
     known = {other.written: other.service.name for other in voters}
     for name in known.keys() - peers.keys():
-        text = say("{name} is missing from the initial cluster.", name=shown(name))
+        text = say(
+            "{name} is missing from the initial cluster.", name=quote_value(name)
+        )
         notes.reject(service, KEY, "compose_member_missing", text)
     for name in peers.keys() - known.keys():
-        text = say("The file has no service for the member {name}.", name=shown(name))
+        text = say(
+            "The file has no service for the member {name}.", name=quote_value(name)
+        )
         notes.reject(service, KEY, "compose_member_unknown", text)
     advertised = _advertised(peer.service)
     listed = peers.get(peer.written, ())
-    if listed and not _are_one(listed, advertised, peer.service):
+    if listed and not _urls_match(listed, advertised, peer.service):
         text = say(
             "It is listed as {listed} but advertises {advertised}: etcd would not "
             "start.",
-            listed=shown(listed),
-            advertised=shown(advertised),
+            listed=quote_value(listed),
+            advertised=quote_value(advertised),
         )
         notes.reject(service, KEY, "compose_peer_url", text)
 
@@ -154,16 +160,16 @@ def _advertised(service: Service) -> tuple[str, ...]:
     return (f"{scheme}://{service.name}:{port}",)
 
 
-def _are_one(listed: Sequence[str], told: Sequence[str], service: Service) -> bool:
+def _urls_match(listed: Sequence[str], told: Sequence[str], service: Service) -> bool:
     """Whether etcd takes them for the same: it looks up the names in them."""
     if sorted(listed) == sorted(told):
         return True
-    return len(listed) == len(told) <= _MOST_URLS and all(
-        any(_is_same(one, other, service) for other in told) for one in listed
+    return len(listed) == len(told) <= _MAX_URLS and all(
+        any(_url_matches(one, other, service) for other in told) for one in listed
     )
 
 
-def _is_same(one: str, other: str, service: Service) -> bool:
+def _url_matches(one: str, other: str, service: Service) -> bool:
     *place, host = _by_host(one)
     *other_place, other_host = _by_host(other)
     if place != other_place:
@@ -204,10 +210,10 @@ def _is_loopback(host: str) -> bool:
     return _is_address(host) and ip_address(host).is_loopback
 
 
-def _check_same(
+def _check_lists_agree(
     listed: Mapping[str, Mapping[str, tuple[str, ...]]],
     voters: Sequence[Peer],
-    notes: Notes,
+    notes: ImportNotes,
 ) -> None:
     first = voters[0]
     for peer in voters[1:]:
@@ -216,9 +222,9 @@ def _check_same(
             if sorted(other) != sorted(urls):
                 text = say(
                     "{name} has the URL {url} here but {other} in {service}.",
-                    name=shown(name),
-                    url=shown(urls),
-                    other=shown(other),
+                    name=quote_value(name),
+                    url=quote_value(urls),
+                    other=quote_value(other),
                     service=first.service.name,
                 )
                 place = peer.service.name

@@ -5,18 +5,18 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from clusters.core.images import split_reference
-from clusters.core.releases import LINES, Version
+from clusters.core.releases import MINOR_RELEASES, Version
 
 OFFICIAL = frozenset({"quay.io/coreos/etcd", "gcr.io/etcd-development/etcd"})
 # What registries of one's own call their copies of the official image.
-_COPIES = ("coreos/etcd", "etcd-development/etcd", "mirrored-coreos-etcd")
+_MIRRORS = ("coreos/etcd", "etcd-development/etcd", "mirrored-coreos-etcd")
 _BITNAMI = ("bitnami/etcd", "bitnamilegacy/etcd")
 
 _RELEASE = re.compile(r"v?(\d{1,3}\.\d{1,3}\.\d{1,4})(?:[-+_].*)?")
-_LINE = re.compile(r"v?(\d{1,3})\.(\d{1,3})(?:-.*)?")
+_MINOR_VERSION = re.compile(r"v?(\d{1,3})\.(\d{1,3})(?:-.*)?")
 
 
-class Make(StrEnum):
+class ImageVendor(StrEnum):
     """Who made an image."""
 
     OFFICIAL = "official"
@@ -26,12 +26,12 @@ class Make(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Picture:
+class ServiceImage:
     """An image of a service. `version` is "" when the tag names none; `is_minor_tag`: the
     tag names a line of releases, of which this is the newest."""
 
     reference: str
-    vendor: Make
+    vendor: ImageVendor
     name: str = ""
     version: str = ""
     digest: str = ""
@@ -39,16 +39,16 @@ class Picture:
     is_minor_tag: bool = False
 
 
-def read_picture(reference: str, repository: str = "") -> Picture:
+def parse_service_image(reference: str, repository: str = "") -> ServiceImage:
     """What the reference says; `repository` is where this panel's image comes from."""
     parts = split_reference(reference)
     if parts is None:
-        return Picture(reference=reference, vendor=Make.OTHER)
+        return ServiceImage(reference=reference, vendor=ImageVendor.OTHER)
     name, tag, digest = parts
     version, is_line = _version(tag)
-    return Picture(
+    return ServiceImage(
         reference=reference,
-        vendor=_make(name, repository),
+        vendor=_vendor(name, repository),
         name=name,
         version=version,
         digest=digest,
@@ -57,21 +57,25 @@ def read_picture(reference: str, repository: str = "") -> Picture:
     )
 
 
-def looks_like_etcd(picture: Picture) -> bool:
+def looks_like_etcd(picture: ServiceImage) -> bool:
     """By its name alone: etcd itself, not what others built around it."""
     last = picture.name.rpartition("/")[2]
-    return picture.vendor != Make.OTHER or last in {"etcd", "etcd-server", "etcd3"}
+    return picture.vendor != ImageVendor.OTHER or last in {
+        "etcd",
+        "etcd-server",
+        "etcd3",
+    }
 
 
-def _make(name: str, repository: str) -> Make:
+def _vendor(name: str, repository: str) -> ImageVendor:
     if name in OFFICIAL or name == repository:
-        return Make.OFFICIAL
-    if _ends(name, _BITNAMI):
-        return Make.BITNAMI
-    return Make.COPY if _ends(name, _COPIES) else Make.OTHER
+        return ImageVendor.OFFICIAL
+    if _has_suffix(name, _BITNAMI):
+        return ImageVendor.BITNAMI
+    return ImageVendor.COPY if _has_suffix(name, _MIRRORS) else ImageVendor.OTHER
 
 
-def _ends(name: str, endings: tuple[str, ...]) -> bool:
+def _has_suffix(name: str, endings: tuple[str, ...]) -> bool:
     return any(f"/{name}".endswith(f"/{ending}") for ending in endings)
 
 
@@ -79,6 +83,6 @@ def _version(tag: str) -> tuple[str, bool]:
     release = _RELEASE.fullmatch(tag)
     if release is not None:
         return release[1], False
-    line = _LINE.fullmatch(tag)
-    known = LINES.get((int(line[1]), int(line[2]))) if line else None
+    line = _MINOR_VERSION.fullmatch(tag)
+    known = MINOR_RELEASES.get((int(line[1]), int(line[2]))) if line else None
     return (str(known.newest), True) if known else ("", False)

@@ -4,12 +4,12 @@ import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-_LARGEST = 65_535
-_LONGEST_RANGE = 100
+_MAX_PORT = 65_535
+_MAX_RANGE_SIZE = 100
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Published:
+class PublishedPort:
     """One port of a container on its host; `outside` 0: any, `address` "": all."""
 
     inside: int
@@ -17,10 +17,10 @@ class Published:
     address: str = ""
 
 
-def read_port(written: object) -> tuple[Published, ...] | None:
+def read_port(written: object) -> tuple[PublishedPort, ...] | None:
     """One entry of `ports`; None when it is not one. Only TCP counts for etcd."""
     if isinstance(written, Mapping):
-        return _long(written)
+        return _read_long_syntax(written)
     if isinstance(written, bool) or not isinstance(written, str | int):
         return None
     places, _, protocol = str(written).strip().partition("/")
@@ -29,7 +29,9 @@ def read_port(written: object) -> tuple[Published, ...] | None:
     return _read(inside, outside, address, protocol)
 
 
-def _long(written: Mapping[str, object]) -> tuple[Published, ...] | None:
+def _read_long_syntax(
+    written: Mapping[str, object],
+) -> tuple[PublishedPort, ...] | None:
     inside, outside = written.get("target", ""), written.get("published") or ""
     address, protocol = written.get("host_ip") or "", written.get("protocol") or ""
     return _read(str(inside), str(outside), str(address), str(protocol))
@@ -37,7 +39,7 @@ def _long(written: Mapping[str, object]) -> tuple[Published, ...] | None:
 
 def _read(
     inside: str, outside: str, address: str, protocol: str
-) -> tuple[Published, ...] | None:
+) -> tuple[PublishedPort, ...] | None:
     address = address.removeprefix("[").removesuffix("]")
     if address and not _is_address(address):
         return None
@@ -46,10 +48,10 @@ def _read(
     return _pairs(inside, outside, address)
 
 
-def _pairs(inside: str, outside: str, address: str) -> tuple[Published, ...] | None:
+def _pairs(inside: str, outside: str, address: str) -> tuple[PublishedPort, ...] | None:
     """Ranges go side by side: `23791-23793:2379-2381`."""
     targets = _range(inside)
-    if not targets or len(targets) > _LONGEST_RANGE:
+    if not targets or len(targets) > _MAX_RANGE_SIZE:
         return None
     ports = _range(outside) if outside else (0,) * len(targets)
     if len(targets) == 1 and len(ports) > 1:
@@ -57,7 +59,7 @@ def _pairs(inside: str, outside: str, address: str) -> tuple[Published, ...] | N
     if len(targets) != len(ports):
         return None
     return tuple(
-        Published(inside=target, outside=port, address=address)
+        PublishedPort(inside=target, outside=port, address=address)
         for target, port in zip(targets, ports, strict=True)
     )
 
@@ -69,10 +71,10 @@ def _range(written: str) -> range:
     is_number = (
         first.isascii() and first.isdigit() and last.isascii() and last.isdigit()
     )
-    if not is_number or max(len(first), len(last)) > len(str(_LARGEST)):
+    if not is_number or max(len(first), len(last)) > len(str(_MAX_PORT)):
         return range(0)
     low, high = int(first), int(last)
-    return range(low, high + 1) if 1 <= low <= high <= _LARGEST else range(0)
+    return range(low, high + 1) if 1 <= low <= high <= _MAX_PORT else range(0)
 
 
 def _is_address(written: str) -> bool:

@@ -5,33 +5,37 @@ from dataclasses import dataclass, replace
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
 from clusters.core.compose.addresses import note_addresses, read_aliases
-from clusters.core.compose.apps import App, Apps, note_left_out
+from clusters.core.compose.apps import ClientService, ClientServices, note_left_out
 from clusters.core.compose.choices import check_settings, read_options
-from clusters.core.compose.extending import Bodies, whole_services
+from clusters.core.compose.extending import Bodies, resolve_services
 from clusters.core.compose.grouping import separate_clusters
-from clusters.core.compose.keys import is_off, note_top_keys, refuse_elsewhere
+from clusters.core.compose.keys import (
+    is_scaled_to_zero,
+    note_top_keys,
+    reject_external_extends,
+)
 from clusters.core.compose.limits import shared_limits
 from clusters.core.compose.meeting import (
-    Meeting,
-    read_meeting,
-    split_stores,
+    BootstrapSettings,
+    exclude_stores,
+    read_bootstrap,
 )
 from clusters.core.compose.networks import network_keys
-from clusters.core.compose.notes import FIELD, Line, Notes, shown
+from clusters.core.compose.notes import FIELD, ImportNote, ImportNotes, quote_value
 from clusters.core.compose.own import (
-    OwnNote,
-    asked_image,
-    note_renewal,
-    read_own_note,
+    ExportMetadata,
+    get_requested_image,
+    note_spent_token,
+    read_export_metadata,
 )
 from clusters.core.compose.peers import Peer
 from clusters.core.compose.services import (
-    Kind,
     Service,
-    kind_of,
+    ServiceKind,
+    classify_service,
     may_start_etcd,
+    note_ignored_variables,
     read_service,
-    unheeded_variables,
 )
 from clusters.core.compose.wishes import (
     Release,
@@ -46,14 +50,14 @@ from clusters.core.request import ClusterRequest
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import say
 
-MOST_MEMBERS = 16
+MAX_MEMBERS = 16
 SEVERAL_CLUSTERS = "compose_not_one_cluster"
 # After these problems it is not known which members list each other.
 _SETTINGS_UNREAD = frozenset({"compose_variable_missing", "compose_invalid"})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ComposeReading:
+class ComposeImportResult:
     """What a Compose file asks for, and what people are told of it.
 
     `request` has no hosts yet, and is None when `problems` stop the import.
@@ -63,16 +67,16 @@ class ComposeReading:
     """
 
     request: ClusterRequest | None
-    understood: tuple[Line, ...] = ()
-    changed: tuple[Line, ...] = ()
-    not_understood: tuple[Line, ...] = ()
+    understood: tuple[ImportNote, ...] = ()
+    changed: tuple[ImportNote, ...] = ()
+    not_understood: tuple[ImportNote, ...] = ()
     problems: tuple[Problem, ...] = ()
     discovery_url: str = ""
     discovery_token: str = ""
     discovery_endpoints: tuple[str, ...] = ()
     discovery_is_fresh_looking: bool = False
     volumes: tuple[str, ...] = ()
-    apps: tuple[App, ...] = ()
+    apps: tuple[ClientService, ...] = ()
     networks: tuple[str, ...] = ()
 
 
@@ -84,45 +88,47 @@ def read_compose(
     repository: str = "",
     capabilities: HostCapabilities = DOCKER_HOST,
     service: str = "",
-) -> ComposeReading:
+) -> ComposeImportResult:
     """Read a file; `version` wins over its tags, `repository` is the panel's image.
 
     `capabilities` are those of the hosts on which the members will run.
     Of several clusters in the file, the one that `service` belongs to is read.
     """
-    notes = Notes(capabilities=capabilities)
-    bodies: Mapping[str, Mapping[str, object]] = whole_services(document, notes)
+    notes = ImportNotes(capabilities=capabilities)
+    bodies: Mapping[str, Mapping[str, object]] = resolve_services(document, notes)
     if service:
         bodies = _without_other_clusters(service, bodies, document, notes, repository)
     services = tuple(_etcd_services(bodies, document, notes, repository))
     if bodies and not services and not notes.problems:
-        _refuse_without(bodies, notes, repository)
+        _reject_no_etcd(bodies, notes, repository)
     ours = {found.name for found in services}
-    others = {n: b for n, b in bodies.items() if n not in ours and not is_off(b)}
+    others = {
+        n: b for n, b in bodies.items() if n not in ours and not is_scaled_to_zero(b)
+    }
     unread = {"compose_extends", "compose_shell"}
     if not services or unread & {problem.code for problem in notes.problems}:
         note_left_out(others, notes)
-        return _told(notes, None)  # more would only follow from what is missing
+        return _build_result(notes, None)  # more would only follow from what is missing
     note_top_keys(document, notes)
-    one = _Import(document, others, notes, name=name, version=version)
+    one = _Importer(document, others, notes, name=name, version=version)
     return one.read(services, bodies)
 
 
 def _etcd_services(
     bodies: Bodies,
     document: Mapping[str, object],
-    notes: Notes,
+    notes: ImportNotes,
     repository: str,
 ) -> list[Service]:
     found = []
     for name, body in bodies.items():
-        kind = kind_of(name, body, repository)
-        if is_off(body):
+        kind = classify_service(name, body, repository)
+        if is_scaled_to_zero(body):
             text = say("Ignored: it is scaled to 0 containers.")
             notes.note_changed(name, "", text)
-        elif kind == Kind.SCRIPT:
-            _refuse_script(name, notes)
-        elif kind == Kind.ETCD:
+        elif kind == ServiceKind.SCRIPT:
+            _reject_script(name, notes)
+        elif kind == ServiceKind.ETCD:
             found.append(read_service(name, body, document, notes, repository))
     return found
 
@@ -131,21 +137,22 @@ def _without_other_clusters(
     chosen: str,
     bodies: Bodies,
     document: Mapping[str, object],
-    notes: Notes,
+    notes: ImportNotes,
     repository: str,
 ) -> Bodies:
     """The file without the etcd services that are not in the cluster of `chosen`."""
     candidates = [
-        read_service(name, body, document, Notes(), repository)
+        read_service(name, body, document, ImportNotes(), repository)
         for name, body in bodies.items()
-        if not is_off(body) and kind_of(name, body, repository) != Kind.OTHER
+        if not is_scaled_to_zero(body)
+        and classify_service(name, body, repository) != ServiceKind.OTHER
     ]
     names = [candidate.name for candidate in candidates]
     if names and chosen not in names:
         text = say(
             "{name} is not an etcd service of the file. Choose from: {names}.",
-            name=shown(chosen),
-            names=shown(names),
+            name=quote_value(chosen),
+            names=quote_value(names),
         )
         notes.reject("", "services", "compose_service_unknown", text)
         return {}
@@ -156,7 +163,7 @@ def _without_other_clusters(
     return {name: body for name, body in bodies.items() if name not in others}
 
 
-def _refuse_script(name: str, notes: Notes) -> None:
+def _reject_script(name: str, notes: ImportNotes) -> None:
     text = say(
         "It starts etcd through a shell script, which cannot be imported. "
         "Write the command without a shell."
@@ -164,7 +171,7 @@ def _refuse_script(name: str, notes: Notes) -> None:
     notes.reject(name, "command", "compose_shell", text)
 
 
-def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeReading:
+def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeImportResult:
     """The only problem to report: others may concern a cluster that is not wanted."""
     text = say(
         "The file defines {count} separate clusters: {clusters}. Name a service of the "
@@ -174,29 +181,29 @@ def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeReading:
         clusters="; ".join(", ".join(group) for group in groups),
     )
     problem = Problem(field=FIELD, code=SEVERAL_CLUSTERS, text=text)
-    return ComposeReading(request=None, problems=(problem,))
+    return ComposeImportResult(request=None, problems=(problem,))
 
 
-def _refuse_without(bodies: Bodies, notes: Notes, repository: str) -> None:
+def _reject_no_etcd(bodies: Bodies, notes: ImportNotes, repository: str) -> None:
     """No etcd is seen; another file may say that there is one."""
     for name, body in bodies.items():
         if "extends" in body:
-            refuse_elsewhere(name, body["extends"], notes)
-        elif not is_off(body) and may_start_etcd(body, repository):
-            _refuse_script(name, notes)
+            reject_external_extends(name, body["extends"], notes)
+        elif not is_scaled_to_zero(body) and may_start_etcd(body, repository):
+            _reject_script(name, notes)
     if not notes.problems:
         text = say("No service of the file runs etcd.")
         notes.reject("", "services", "compose_no_etcd", text)
 
 
-class _Import:
+class _Importer:
     """One file on its way to a request."""
 
     def __init__(
         self,
         document: Mapping[str, object],
         others: Bodies,
-        notes: Notes,
+        notes: ImportNotes,
         *,
         name: str,
         version: str,
@@ -206,18 +213,18 @@ class _Import:
         self.notes = notes
         self.name = name
         self.version = version.removeprefix("v")
-        self.metadata = read_own_note(document, notes)
+        self.metadata = read_export_metadata(document, notes)
 
-    def read(self, services: Sequence[Service], bodies: Bodies) -> ComposeReading:
-        members = self._members(split_stores(services, self.notes))
-        if not 1 <= len(members) <= MOST_MEMBERS:
+    def read(self, services: Sequence[Service], bodies: Bodies) -> ComposeImportResult:
+        members = self._members(exclude_stores(services, self.notes))
+        if not 1 <= len(members) <= MAX_MEMBERS:
             text = say(
                 "{count} services are etcd members. A file can have 1 to {most}.",
                 count=len(members),
-                most=MOST_MEMBERS,
+                most=MAX_MEMBERS,
             )
             self.notes.reject("", "services", "compose_members", text)
-            return _told(self.notes, None)
+            return _build_result(self.notes, None)
         groups = separate_clusters(services)
         codes = {problem.code for problem in self.notes.problems}
         if len(groups) > 1 and not codes & _SETTINGS_UNREAD:
@@ -225,10 +232,10 @@ class _Import:
         release = read_release(members, self.version, self.notes)
         names = {peer.service.name for peer in members}
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]
-        meeting = read_meeting(members, others, release.version, self.notes)
+        meeting = read_bootstrap(members, others, release.version, self.notes)
         for peer in members:
             check_settings(peer.service, self.notes)
-            unheeded_variables(peer.service, self.notes)
+            note_ignored_variables(peer.service, self.notes)
         return self._build_request(members, release, meeting, bodies)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
@@ -252,9 +259,9 @@ class _Import:
         self,
         members: Sequence[Peer],
         release: Release,
-        meeting: Meeting,
+        meeting: BootstrapSettings,
         bodies: Bodies,
-    ) -> ComposeReading:
+    ) -> ComposeImportResult:
         ports = read_ports(members, self.notes)
         proxies = [peer for peer in members if peer.is_proxy]
         own = self.metadata if meeting.mode == BootstrapMode.STATIC else None
@@ -262,7 +269,7 @@ class _Import:
             meeting = self._original_bootstrap(own)
         note_addresses(members, meeting, ports, self.notes)
         reference = members[0].service.picture.reference
-        image = asked_image(own, reference, release.version)
+        image = get_requested_image(own, reference, release.version)
         is_store = own is not None and bool(own.serves) and len(members) == 1
         aliases = read_aliases(members, meeting, self.name, bodies, self.notes)
         limits = shared_limits(
@@ -291,26 +298,30 @@ class _Import:
             volume=own.volume if own and is_store else "",
             member_aliases={} if is_store else aliases,
         )
-        apps = Apps(self.document, members, request, self.notes).read(self.others)
-        reading = _told(self.notes, request, meeting)
+        apps = ClientServices(self.document, members, request, self.notes).read(
+            self.others
+        )
+        reading = _build_result(self.notes, request, meeting)
         return replace(reading, apps=apps, networks=network_keys(self.document))
 
-    def _original_bootstrap(self, own: OwnNote) -> Meeting:
+    def _original_bootstrap(self, own: ExportMetadata) -> BootstrapSettings:
         """The mode that the cluster had before it was written as a file."""
-        note_renewal(own, self.notes)
+        note_spent_token(own, self.notes)
         asked = own.discovery
         # Never fresh: the cluster that was exported has used its token.
-        return Meeting(
+        return BootstrapSettings(
             mode=own.bootstrap, token=own.token, discovery=asked, url=asked.url
         )
 
 
-def _told(
-    notes: Notes, request: ClusterRequest | None, meeting: Meeting | None = None
-) -> ComposeReading:
-    met = meeting or Meeting()
+def _build_result(
+    notes: ImportNotes,
+    request: ClusterRequest | None,
+    meeting: BootstrapSettings | None = None,
+) -> ComposeImportResult:
+    met = meeting or BootstrapSettings()
     names = request.member_names if request and notes.capabilities.networks else ()
-    return ComposeReading(
+    return ComposeImportResult(
         request=None if notes.problems else request,
         understood=notes.understood,
         changed=notes.changed,

@@ -8,23 +8,28 @@ from enum import StrEnum
 from clusters.core.compose.keys import note_keys
 from clusters.core.compose.limits import Limits, read_limits
 from clusters.core.compose.networks import Networks, read_networks
-from clusters.core.compose.notes import Notes, shown
-from clusters.core.compose.pictures import Make, Picture, looks_like_etcd, read_picture
-from clusters.core.compose.published import Published, read_port
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.pictures import (
+    ImageVendor,
+    ServiceImage,
+    looks_like_etcd,
+    parse_service_image,
+)
+from clusters.core.compose.published import PublishedPort, read_port
 from clusters.core.compose.settings import (
     PREFIX,
-    Settings,
+    EtcdSettings,
     SettingsReader,
     note_variables,
 )
 from clusters.core.compose.shell import starts_etcd
-from clusters.core.compose.variables import fill
+from clusters.core.compose.variables import interpolate
 from clusters.core.compose.volumes import note_volume
 from clusters.core.text import say
 
 # Other programs may also have etcd settings as its clients; these settings mark a
 # server.
-_DECISIVE = frozenset(
+_SERVER_HINTS = frozenset(
     {
         "name",
         "initial_cluster",
@@ -37,7 +42,7 @@ _DECISIVE = frozenset(
     }
 )
 # Settings of a server alone: whatever image it is, it runs etcd.
-_SERVERS = frozenset(
+_SERVER_ONLY_SETTINGS = frozenset(
     {
         "advertise_client_urls",
         "initial_advertise_peer_urls",
@@ -46,7 +51,7 @@ _SERVERS = frozenset(
         "listen_peer_urls",
     }
 )
-_MOST_ENTRIES = 64
+_MAX_ENTRIES = 64
 # Programs of the same image that are no member.
 _CLIENTS = frozenset({"etcdctl", "etcdutl"})
 # How a script begins one.
@@ -59,9 +64,9 @@ class Service:
     """An etcd service, as read. `names` are all that its container is called."""
 
     name: str
-    picture: Picture
-    settings: Settings
-    ports: tuple[Published, ...] = ()
+    picture: ServiceImage
+    settings: EtcdSettings
+    ports: tuple[PublishedPort, ...] = ()
     networks: Networks = field(default_factory=Networks)
     names: frozenset[str] = frozenset()
     host_name: str = ""
@@ -69,7 +74,7 @@ class Service:
     limits: Limits = field(default_factory=Limits)
 
 
-class Kind(StrEnum):
+class ServiceKind(StrEnum):
     """What a service is. A script of an etcd image may start etcd, or may not."""
 
     ETCD = "etcd"
@@ -77,32 +82,34 @@ class Kind(StrEnum):
     OTHER = "other"
 
 
-def kind_of(name: str, body: Mapping[str, object], repository: str = "") -> Kind:
+def classify_service(
+    name: str, body: Mapping[str, object], repository: str = ""
+) -> ServiceKind:
     """Whether a service runs etcd, rather than something that uses one."""
-    settings = SettingsReader(name, Notes()).read(body)
-    picture = _picture(body, repository)
+    settings = SettingsReader(name, ImportNotes()).read(body)
+    picture = _service_image(body, repository)
     program = settings.program
-    told = bool(_DECISIVE & {*settings.values})
+    told = bool(_SERVER_HINTS & {*settings.values})
     if program == "etcd":
-        return Kind.ETCD
+        return ServiceKind.ETCD
     if not program:
         named = looks_like_etcd(picture) or ("etcd" in picture.name and told)
-        serves = bool(_SERVERS & {*settings.values})
-        return Kind.ETCD if named or serves else Kind.OTHER
+        serves = bool(_SERVER_ONLY_SETTINGS & {*settings.values})
+        return ServiceKind.ETCD if named or serves else ServiceKind.OTHER
     if program in _CLIENTS:
-        return Kind.OTHER
+        return ServiceKind.OTHER
     line = _command_line(body)
     if looks_like_etcd(picture):
         starts = told or starts_etcd(line) or _STARTS.search(line) is not None
     else:
         starts = program == "sh" and starts_etcd(line)
-    return Kind.SCRIPT if starts else Kind.OTHER
+    return ServiceKind.SCRIPT if starts else ServiceKind.OTHER
 
 
 def may_start_etcd(body: Mapping[str, object], repository: str = "") -> bool:
     """Whether an etcd image runs a script file, whose content is not known here."""
     runs_file = _SCRIPT_FILE.search(_command_line(body)) is not None
-    return runs_file and looks_like_etcd(_picture(body, repository))
+    return runs_file and looks_like_etcd(_service_image(body, repository))
 
 
 def _command_line(body: Mapping[str, object]) -> str:
@@ -115,7 +122,7 @@ def read_service(
     name: str,
     body: Mapping[str, object],
     document: Mapping[str, object],
-    notes: Notes,
+    notes: ImportNotes,
     repository: str = "",
 ) -> Service:
     """Everything an etcd service says, with a note for what it says in vain."""
@@ -129,7 +136,7 @@ def read_service(
         note_volume(name, entry, settings.get("data_dir"), notes)
     return Service(
         name=name,
-        picture=_picture(body, repository),
+        picture=_service_image(body, repository),
         settings=settings,
         ports=tuple(_ports(name, body.get("ports"), notes)),
         networks=networks,
@@ -140,17 +147,17 @@ def read_service(
     )
 
 
-def _picture(body: Mapping[str, object], repository: str) -> Picture:
+def _service_image(body: Mapping[str, object], repository: str) -> ServiceImage:
     """A tag that is not known yet may be missing."""
-    filled = fill(str(body.get("image") or ""))
+    filled = interpolate(str(body.get("image") or ""))
     if not filled.missing:
-        return read_picture(filled.text, repository)
-    named = read_picture(filled.text.partition("$")[0].rstrip(":"), repository)
+        return parse_service_image(filled.text, repository)
+    named = parse_service_image(filled.text.partition("$")[0].rstrip(":"), repository)
     return replace(named, reference=filled.text)
 
 
 def _names(
-    name: str, body: Mapping[str, object], notes: Notes
+    name: str, body: Mapping[str, object], notes: ImportNotes
 ) -> Iterator[tuple[str, str]]:
     for key in ("container_name", "hostname"):
         if body.get(key):
@@ -160,7 +167,7 @@ def _names(
         notes.note_changed(name, "container_name", text)
 
 
-def _ports(name: str, written: object, notes: Notes) -> Iterator[Published]:
+def _ports(name: str, written: object, notes: ImportNotes) -> Iterator[PublishedPort]:
     for entry in _entries(name, "ports", written, notes):
         value: object = entry
         if isinstance(entry, str):
@@ -171,27 +178,27 @@ def _ports(name: str, written: object, notes: Notes) -> Iterator[Published]:
                 for key, part in entry.items()
             }
         read = read_port(value)
-        if read is None and not _is_open(value):
-            text = say("“{value}” is not a valid port.", value=shown(entry))
+        if read is None and not _has_unset_variable(value):
+            text = say("“{value}” is not a valid port.", value=quote_value(entry))
             notes.reject(name, "ports", "compose_invalid", text)
         yield from read or ()
 
 
-def _is_open(written: object) -> bool:
+def _has_unset_variable(written: object) -> bool:
     """A variable has no value yet; that is said once, and where it stands."""
-    return bool(fill(str(written)).missing)
+    return bool(interpolate(str(written)).missing)
 
 
 def _entries(
-    name: str, key: str, written: object, notes: Notes
+    name: str, key: str, written: object, notes: ImportNotes
 ) -> Iterator[Mapping[str, object] | str | int]:
     if written is None:
         return
-    if not isinstance(written, list) or len(written) > _MOST_ENTRIES:
+    if not isinstance(written, list) or len(written) > _MAX_ENTRIES:
         text = say(
             "“{value}” is not a list with at most {most} entries.",
-            value=shown(written),
-            most=_MOST_ENTRIES,
+            value=quote_value(written),
+            most=_MAX_ENTRIES,
         )
         notes.reject(name, key, "compose_invalid", text)
         return
@@ -205,7 +212,7 @@ def _name_servers(written: object) -> Iterator[str]:
         yield from (str(address) for address in written)
 
 
-def unheeded_variables(service: Service, notes: Notes) -> None:
+def note_ignored_variables(service: Service, notes: ImportNotes) -> None:
     """Variables that are no setting of etcd."""
     for name in service.settings.other_variables:
         key = f"environment: {name}"
@@ -217,11 +224,11 @@ def unheeded_variables(service: Service, notes: Notes) -> None:
             notes.note_changed(service.name, key, text)
         else:
             notes.ignore(service.name, key)
-    if service.picture.vendor == Make.BITNAMI:
-        _without_login(service, notes)
+    if service.picture.vendor == ImageVendor.BITNAMI:
+        _warn_auth_not_imported(service, notes)
 
 
-def _without_login(service: Service, notes: Notes) -> None:
+def _warn_auth_not_imported(service: Service, notes: ImportNotes) -> None:
     for name in ("root_password", "root_password_file"):
         if service.settings.get(name):
             text = say(

@@ -5,9 +5,9 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.shell import SHELLS, read_script, runs_etcd, without_wrappers
-from clusters.core.compose.variables import fill
+from clusters.core.compose.variables import interpolate
 from clusters.core.text import NOTHING, quote, say
 
 PREFIX = "ETCD_"
@@ -39,13 +39,13 @@ _SWITCHES = frozenset(
 )
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][A-Za-z0-9_]*)")
 # May have no value yet: a discovery URL with a placeholder for its token.
-_MAY_MISS = frozenset({"discovery", "discovery_token"})
+_MAY_BE_UNSET = frozenset({"discovery", "discovery_token"})
 
-_MOST_WORDS = 500
+_MAX_WORDS = 500
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Settings:
+class EtcdSettings:
     """What one etcd was told, by the names of its flags with underscores.
 
     `by_environment` are those that came as `ETCD_*` variables; `other_variables` are variables
@@ -64,7 +64,7 @@ class Settings:
 class SettingsReader:
     """Reads the environment and the command of one service."""
 
-    def __init__(self, service: str, notes: Notes) -> None:
+    def __init__(self, service: str, notes: ImportNotes) -> None:
         self.service = service
         self.notes = notes
         # Variables of the command without a value, and what the file says of them.
@@ -72,7 +72,7 @@ class SettingsReader:
         # Variables that a shell script sets for etcd.
         self._exported: dict[str, str] = {}
 
-    def read(self, body: Mapping[str, object]) -> Settings:
+    def read(self, body: Mapping[str, object]) -> EtcdSettings:
         environment = dict(self._environment(body.get("environment")))
         program, flags = self._command(body)
         environment |= self._exported
@@ -88,7 +88,7 @@ class SettingsReader:
                 flag=name.replace("_", "-"),
             )
             self.notes.note_changed(self.service, "command", text)
-        return Settings(
+        return EtcdSettings(
             values={**told, **flags},
             by_environment=frozenset(told) - frozenset(flags),
             other_variables={
@@ -110,7 +110,7 @@ class SettingsReader:
                 yield name, ""
                 continue
             may_miss = not name.startswith(PREFIX) or (
-                name.removeprefix(PREFIX).lower() in _MAY_MISS
+                name.removeprefix(PREFIX).lower() in _MAY_BE_UNSET
             )
             place = (self.service, f"environment: {name}")
             yield name, note_variables(self.notes, place, value, may_miss=may_miss)
@@ -121,7 +121,7 @@ class SettingsReader:
                 return
             case Mapping():
                 for name, value in written.items():
-                    yield str(name), None if value is None else as_written(value)
+                    yield str(name), None if value is None else format_scalar(value)
             case list():
                 for item in written:
                     name, given, value = str(item).partition("=")
@@ -140,10 +140,12 @@ class SettingsReader:
                 "In a list, write {name}={value}: with a colon, Docker reads the "
                 "whole text as the name.",
                 name=quote(str(name).strip(), 80),
-                value=HIDDEN if SECRET.search(str(name)) else shown(str(value).strip()),
+                value=HIDDEN
+                if SECRET.search(str(name))
+                else quote_value(str(value).strip()),
             )
             self.notes.reject(self.service, "environment", "compose_invalid", text)
-            yield str(name).strip(), as_written(value).strip()
+            yield str(name).strip(), format_scalar(value).strip()
 
     def _command(self, body: Mapping[str, object]) -> tuple[str, dict[str, str]]:
         words = [
@@ -166,7 +168,7 @@ class SettingsReader:
             text = say(
                 "etcd is started directly. These commands of the shell script are not "
                 "run: {names}.",
-                names=shown(script.preparations),
+                names=quote_value(script.preparations),
             )
             self.notes.note_changed(self.service, "command", text)
         for name, value in script.environment.items():
@@ -181,7 +183,7 @@ class SettingsReader:
             case str():
                 return self._split(key, self._word(key, written))
             case list():
-                return [self._word(key, as_written(word)) for word in written]
+                return [self._word(key, format_scalar(word)) for word in written]
             case _:
                 self._reject_invalid(key, written)
                 return []
@@ -189,7 +191,7 @@ class SettingsReader:
     def _word(self, key: str, written: str) -> str:
         """Which flag a variable belongs to, and whether it may stay open, comes out
         when the flags are read."""
-        filled = fill(written)
+        filled = interpolate(written)
         self._unset |= dict.fromkeys(filled.missing, "") | dict(filled.error_messages)
         return note_variables(self.notes, (self.service, key), written, may_miss=True)
 
@@ -202,7 +204,7 @@ class SettingsReader:
 
     def _flags(self, words: Sequence[str]) -> dict[str, str]:
         flags: dict[str, str] = {}
-        if len(words) > _MOST_WORDS:
+        if len(words) > _MAX_WORDS:
             self._reject_invalid("command", f"{len(words)} words")
             return flags
         rest = list(words)
@@ -221,23 +223,23 @@ class SettingsReader:
         return flags
 
     def _require_variables(self, name: str, value: str) -> None:
-        if name in _MAY_MISS:
+        if name in _MAY_BE_UNSET:
             return
         named = {*_VARIABLE.findall(value)}
         for variable in sorted(each for each in named if each in self._unset):
             plea = self._unset[variable]
-            miss_variable(self.notes, (self.service, "command"), variable, plea)
+            note_missing_variable(self.notes, (self.service, "command"), variable, plea)
 
     def _reject_invalid(self, key: str, written: object) -> None:
-        text = say("“{value}” is not valid here.", value=shown(written))
+        text = say("“{value}” is not valid here.", value=quote_value(written))
         self.notes.reject(self.service, key, "compose_invalid", text)
 
 
 def note_variables(
-    notes: Notes, place: tuple[str, str], written: str, *, may_miss: bool = False
+    notes: ImportNotes, place: tuple[str, str], written: str, *, may_miss: bool = False
 ) -> str:
     """Fill a value and say which defaults were taken; one without stops the import."""
-    filled = fill(written)
+    filled = interpolate(written)
     if filled.is_invalid:
         text = say("“{value}” is not valid here.", value=quote(written, 80))
         notes.reject(*place, "compose_invalid", text)
@@ -250,19 +252,19 @@ def note_variables(
         notes.note_changed(*place, text)
     pleas = dict(filled.error_messages)
     for name in () if may_miss else filled.missing:
-        miss_variable(notes, place, name, pleas.get(name, ""))
+        note_missing_variable(notes, place, name, pleas.get(name, ""))
     return filled.text
 
 
-def miss_variable(
-    notes: Notes, place: tuple[str, str], name: str, plea: str = ""
+def note_missing_variable(
+    notes: ImportNotes, place: tuple[str, str], name: str, plea: str = ""
 ) -> None:
     """`plea` is what the file says to whoever forgot it: `${NAME:?plea}`."""
     hint = say("The file says: {words}", words=quote(plea, 200)) if plea else NOTHING
     notes.note_missing(*place, name, hint)
 
 
-def as_written(value: object) -> str:
+def format_scalar(value: object) -> str:
     """A scalar as Compose hands it to a container."""
     if isinstance(value, bool):
         return str(value).lower()

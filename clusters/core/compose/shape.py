@@ -2,31 +2,33 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.text import say
 
-MOST_SERVICES = 100
-MOST_VALUES = 20_000
-DEEPEST = 32
-LONGEST_TEXT = 8 * 1024
-MOST_TEXT = 512 * 1024
-_LONGEST_NAME = 100
+MAX_SERVICES = 100
+MAX_VALUES = 20_000
+MAX_DEPTH = 32
+MAX_VALUE_LENGTH = 8 * 1024
+MAX_TOTAL_LENGTH = 512 * 1024
+_MAX_NAME_LENGTH = 100
 
 
-def read_services(document: object, notes: Notes) -> dict[str, Mapping[str, object]]:
+def read_services(
+    document: object, notes: ImportNotes
+) -> dict[str, Mapping[str, object]]:
     """The services by their names; none when the file cannot be read as one."""
-    if not is_sound(document, notes) or not isinstance(document, Mapping):
+    if not check_structure(document, notes) or not isinstance(document, Mapping):
         return {}
     written = document.get("services")
     if not isinstance(written, Mapping) or not written:
         text = say("The file has no services.")
         notes.reject("", "services", "compose_no_services", text)
         return {}
-    if len(written) > MOST_SERVICES:
+    if len(written) > MAX_SERVICES:
         text = say(
             "The file has {count} services. At most {most} are supported.",
             count=len(written),
-            most=MOST_SERVICES,
+            most=MAX_SERVICES,
         )
         notes.reject("", "services", "compose_too_large", text)
         return {}
@@ -34,22 +36,24 @@ def read_services(document: object, notes: Notes) -> dict[str, Mapping[str, obje
 
 
 def _bodies(
-    written: Mapping[str, object], notes: Notes
+    written: Mapping[str, object], notes: ImportNotes
 ) -> Iterator[tuple[str, Mapping[str, object]]]:
     for name, body in written.items():
-        if len(name) > _LONGEST_NAME or not name.isprintable():
-            text = say("“{value}” is not a valid service name.", value=shown(name))
+        if len(name) > _MAX_NAME_LENGTH or not name.isprintable():
+            text = say(
+                "“{value}” is not a valid service name.", value=quote_value(name)
+            )
             notes.reject("", "services", "compose_invalid", text)
         elif isinstance(body, Mapping):
             yield name, body
         else:
             text = say(
-                "“{value}” is not a valid service definition.", value=shown(body)
+                "“{value}” is not a valid service definition.", value=quote_value(body)
             )
             notes.reject(name, "", "compose_invalid", text)
 
 
-def is_sound(document: object, notes: Notes) -> bool:
+def check_structure(document: object, notes: ImportNotes) -> bool:
     """Keys are texts, and neither depth nor number is beyond reason."""
     if not isinstance(document, Mapping):
         text = say("This is not a Compose file: it is not a YAML mapping.")
@@ -62,14 +66,16 @@ def is_sound(document: object, notes: Notes) -> bool:
         length = len(value) if isinstance(value, str) else 0
         count += 1
         letters += length
-        too_long = length > LONGEST_TEXT or letters > MOST_TEXT
-        if depth > DEEPEST or count > MOST_VALUES or too_long:
+        too_long = length > MAX_VALUE_LENGTH or letters > MAX_TOTAL_LENGTH
+        if depth > MAX_DEPTH or count > MAX_VALUES or too_long:
             _too_large(notes)
             return False
         if isinstance(value, Mapping):
             strange = [key for key in value if not isinstance(key, str)]
             if strange:
-                text = say("The key “{key}” is not a string.", key=shown(strange[0]))
+                text = say(
+                    "The key “{key}” is not a string.", key=quote_value(strange[0])
+                )
                 notes.reject("", "", "compose_key", text)
                 return False
             waiting += [(inner, depth + 1) for inner in value.values()]
@@ -78,12 +84,12 @@ def is_sound(document: object, notes: Notes) -> bool:
     return True
 
 
-def _too_large(notes: Notes) -> None:
+def _too_large(notes: ImportNotes) -> None:
     text = say(
         "The file is too large or too deeply nested. The limits are {count} values, "
         "{depth} levels and {longest} characters in one value.",
-        count=MOST_VALUES,
-        depth=DEEPEST,
-        longest=LONGEST_TEXT,
+        count=MAX_VALUES,
+        depth=MAX_DEPTH,
+        longest=MAX_VALUE_LENGTH,
     )
     notes.reject("", "", "compose_too_large", text)

@@ -8,14 +8,14 @@ from collections.abc import Collection
 from dataclasses import replace
 from enum import StrEnum
 
-from clusters.core.compose.notes import Line, shown
-from clusters.core.compose.reading import ComposeReading
+from clusters.core.compose.notes import ImportNote, quote_value
+from clusters.core.compose.reading import ComposeImportResult
 from clusters.core.errors import Problem
 from clusters.core.meeting import DnsKind
-from clusters.core.request import ClusterRequest, DiscoveryRequest, Places
+from clusters.core.request import ClusterRequest, DiscoveryRequest, DiscoveryResources
 from clusters.core.spec import BY_REGISTRY, BootstrapMode
 from clusters.core.text import Text, say
-from clusters.core.ticketing import owner_of
+from clusters.core.ticketing import find_store_by_url
 
 FIELD = "discovery"
 
@@ -27,7 +27,7 @@ class TokenChoice(StrEnum):
     RENEW = "renew"
 
 
-def needs_renewal(reading: ComposeReading, used: Collection[str] = ()) -> bool:
+def needs_renewal(reading: ComposeImportResult, used: Collection[str] = ()) -> bool:
     """Whether the file has a token, or a place for one, that cannot be kept.
 
     `used` are URLs and tokens that are known not to be fresh any more.
@@ -39,10 +39,10 @@ def needs_renewal(reading: ComposeReading, used: Collection[str] = ()) -> bool:
     return bool(is_used) or not reading.discovery_is_fresh_looking
 
 
-def settle_token(
-    reading: ComposeReading,
+def resolve_token(
+    reading: ComposeImportResult,
     choice: TokenChoice,
-    places: Places,
+    places: DiscoveryResources,
     used: Collection[str] = (),
 ) -> tuple[ClusterRequest | None, tuple[Problem, ...]]:
     """The request with its token settled, or why it cannot be kept."""
@@ -50,18 +50,20 @@ def settle_token(
     if request is None or not _has_token(request, reading):
         return request, ()  # each attempt gets a fresh one, or needs none
     if choice == TokenChoice.RENEW:
-        return _renewed(request, reading, places), ()
+        return _with_new_token(request, reading, places), ()
     if needs_renewal(reading, used):
-        return request, (_not_fresh(reading),)
-    return _kept(request, reading, places)
+        return request, (_spent_token_problem(reading),)
+    return _with_file_token(request, reading, places)
 
 
-def _has_token(request: ClusterRequest, reading: ComposeReading) -> bool:
+def _has_token(request: ClusterRequest, reading: ComposeImportResult) -> bool:
     named = reading.discovery_url or reading.discovery_token
     return bool(named) and BootstrapMode(request.bootstrap) in BY_REGISTRY
 
 
-def settle_subnet(reading: ComposeReading, places: Places) -> ComposeReading:
+def resolve_subnet(
+    reading: ComposeImportResult, places: DiscoveryResources
+) -> ComposeImportResult:
     """A subnet that another cluster has now is left to it: the panel finds another, as
     long as it keeps the zone that names the addresses, too."""
     request = reading.request
@@ -74,7 +76,7 @@ def settle_subnet(reading: ComposeReading, places: Places) -> ComposeReading:
         "Another cluster uses the subnet {subnet}. The panel will choose a free one.",
         subnet=asked.subnet,
     )
-    line = Line(services=(), key="discovery", text=text)
+    line = ImportNote(services=(), key="discovery", text=text)
     return replace(
         reading,
         request=replace(request, discovery=replace(asked, subnet="", addresses=())),
@@ -82,8 +84,8 @@ def settle_subnet(reading: ComposeReading, places: Places) -> ComposeReading:
     )
 
 
-def _renewed(
-    request: ClusterRequest, reading: ComposeReading, places: Places
+def _with_new_token(
+    request: ClusterRequest, reading: ComposeImportResult, places: DiscoveryResources
 ) -> ClusterRequest:
     """A fresh token: from the store of the URL when it is one of this panel's, else
     from whichever fits; that of the public service is asked of the one configured."""
@@ -93,8 +95,8 @@ def _renewed(
     return replace(request, discovery=DiscoveryRequest(store=name))
 
 
-def _kept(
-    request: ClusterRequest, reading: ComposeReading, places: Places
+def _with_file_token(
+    request: ClusterRequest, reading: ComposeImportResult, places: DiscoveryResources
 ) -> tuple[ClusterRequest, tuple[Problem, ...]]:
     """A v3 token says nothing of its store, and another store would not know it."""
     if request.bootstrap != BootstrapMode.DISCOVERY_V3:
@@ -105,14 +107,14 @@ def _kept(
     text = say(
         "{endpoints} is not a discovery store in this panel. Add it as an external "
         "store, or use a new token.",
-        endpoints=shown(reading.discovery_endpoints),
+        endpoints=quote_value(reading.discovery_endpoints),
     )
     return request, (_problem("compose_store_unknown", text),)
 
 
-def _store_of(reading: ComposeReading, places: Places) -> str:
+def _store_of(reading: ComposeImportResult, places: DiscoveryResources) -> str:
     urls = (reading.discovery_url, *reading.discovery_endpoints)
-    stores = (owner_of(_origin(url), places) for url in urls if "://" in url)
+    stores = (find_store_by_url(_origin(url), places) for url in urls if "://" in url)
     return next((store.name for store in stores if store is not None), "")
 
 
@@ -122,10 +124,10 @@ def _origin(url: str) -> str:
     return f"{scheme}://{rest.partition('/')[0]}"
 
 
-def _not_fresh(reading: ComposeReading) -> Problem:
+def _spent_token_problem(reading: ComposeImportResult) -> Problem:
     text = say(
         "“{value}” does not contain an unused token. Use a new one.",
-        value=shown(reading.discovery_url or reading.discovery_token),
+        value=quote_value(reading.discovery_url or reading.discovery_token),
     )
     return _problem("discovery_not_fresh", text)
 

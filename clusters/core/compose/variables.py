@@ -8,14 +8,14 @@ _OPENING = re.compile(
     r"\$(?:(?P<dollar>\$)|(?P<bare>[A-Za-z_][A-Za-z0-9_]*)"
     r"|\{(?P<braced>[A-Za-z_][A-Za-z0-9_]*)(?P<operator>:?[-?+])?)"
 )
-_DEEPEST = 5
+_MAX_DEPTH = 5
 
 # The value of a variable; None: there is none.
-LookUp = Callable[[str], str | None]
+Lookup = Callable[[str], str | None]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Filled:
+class Interpolated:
     """A value without its variables.
 
     The file says `defaults` for some; `missing` have none and stay as they are written,
@@ -39,7 +39,7 @@ class _Part:
     rest: str = ""
 
 
-class Bounded:
+class BoundedLookup:
     """Looks values up until they are too many letters: then it is an OverflowError.
 
     A short text may ask for a long value again and again.
@@ -57,14 +57,14 @@ class Bounded:
         return value
 
 
-def fill(text: str, depth: int = 0) -> Filled:
+def interpolate(text: str, depth: int = 0) -> Interpolated:
     """Take the defaults that the file has: no environment is read for the rest."""
-    parts = _parts(text) if depth <= _DEEPEST else None
+    parts = _parts(text) if depth <= _MAX_DEPTH else None
     if parts is None:
-        return Filled(text=text, is_invalid=True)
-    filled = [_filled(part, depth) for part in parts]
+        return Interpolated(text=text, is_invalid=True)
+    filled = [_interpolate_part(part, depth) for part in parts]
     is_wrong = any(part.is_invalid for part in filled)
-    return Filled(
+    return Interpolated(
         text=text if is_wrong else "".join(part.text for part in filled),
         defaults=tuple(pair for part in filled for pair in part.defaults),
         missing=tuple(name for part in filled for name in part.missing),
@@ -73,45 +73,45 @@ def fill(text: str, depth: int = 0) -> Filled:
     )
 
 
-def put_in(text: str, look_up: LookUp, depth: int = 0) -> str:
+def substitute_known(text: str, look_up: Lookup, depth: int = 0) -> str:
     """Write the values that are known in place of their variables.
 
     What is left is for `fill`; a `$` of a value is none of a variable.
     """
-    parts = _parts(text) if depth <= _DEEPEST else None
+    parts = _parts(text) if depth <= _MAX_DEPTH else None
     if parts is None:
         return text
-    return "".join(_known(part, look_up, depth) for part in parts)
+    return "".join(_substitute_part(part, look_up, depth) for part in parts)
 
 
-def _known(part: _Part, look_up: LookUp, depth: int) -> str:
+def _substitute_part(part: _Part, look_up: Lookup, depth: int) -> str:
     value = look_up(part.name) if part.name else None
     # With a colon an empty value counts as none.
     is_set = value is not None and bool(value or part.operator[:1] != ":")
     if part.operator.endswith("+") and value is not None:
-        return put_in(part.rest, look_up, depth + 1) if is_set else ""
+        return substitute_known(part.rest, look_up, depth + 1) if is_set else ""
     if is_set and value is not None:
         return value.replace("$", "$$")
     if not part.operator.endswith("-"):
         return part.written
-    rest = put_in(part.rest, look_up, depth + 1)
+    rest = substitute_known(part.rest, look_up, depth + 1)
     if rest == part.rest:
         return part.written
     # A brace of a value would close the variable too early.
     return rest if "}" in rest else f"${{{part.name}{part.operator}{rest}}}"
 
 
-def _filled(part: _Part, depth: int) -> Filled:
+def _interpolate_part(part: _Part, depth: int) -> Interpolated:
     if not part.name:
-        return Filled(text="$" if part.written == "$$" else part.written)
+        return Interpolated(text="$" if part.written == "$$" else part.written)
     if part.operator.endswith("+"):  # what stands there when the variable is set
-        return Filled(text="")
+        return Interpolated(text="")
     if not part.operator.endswith("-"):
         bare = f"${{{part.name}}}" if part.rest else part.written
         pleas = ((part.name, part.rest),) if part.rest else ()
-        return Filled(text=bare, missing=(part.name,), error_messages=pleas)
-    inner = fill(part.rest, depth + 1)
-    return Filled(
+        return Interpolated(text=bare, missing=(part.name,), error_messages=pleas)
+    inner = interpolate(part.rest, depth + 1)
+    return Interpolated(
         text=inner.text,
         defaults=((part.name, inner.text), *inner.defaults),
         missing=inner.missing,
@@ -142,7 +142,7 @@ def _variable(text: str, start: int) -> _Part | None:
         return None
     if not found["braced"]:
         return _Part(written=found[0], name=found["bare"] or "")
-    end = _closing(text, found.end())
+    end = _closing_brace(text, found.end())
     operator = found["operator"] or ""
     if end < 0 or (not operator and end != found.end()):
         return None
@@ -154,7 +154,7 @@ def _variable(text: str, start: int) -> _Part | None:
     )
 
 
-def _closing(text: str, start: int) -> int:
+def _closing_brace(text: str, start: int) -> int:
     """Where the brace closes that was opened before; -1: nowhere."""
     depth = 0
     for position in range(start, len(text)):

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Mapping
 
-from clusters.core.compose.notes import Notes, shown
-from clusters.core.compose.variables import fill
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.variables import interpolate
 from clusters.core.text import Text, say
 
 _DRIVE = re.compile(r"[A-Za-z]:[\\/]")
@@ -14,40 +14,45 @@ _FILE = re.compile(r".*\.(ya?ml|conf|cfg|env|sh|json|pem|crt|key|cert)")
 
 
 def note_volume(
-    service: str, written: Mapping[str, object] | str | int, data_dir: str, notes: Notes
+    service: str,
+    written: Mapping[str, object] | str | int,
+    data_dir: str,
+    notes: ImportNotes,
 ) -> None:
     """Say what becomes of one entry of `volumes`."""
-    source, target = places_of(written)
+    source, target = parse_mount(written)
     if not _holds_data(target, data_dir):
-        text = say("{target} will not be mounted.", target=shown(target or source))
+        text = say(
+            "{target} will not be mounted.", target=quote_value(target or source)
+        )
     elif not notes.capabilities.containers:
         text = say("Its data goes into a new, empty folder of the panel.")
     else:
-        text = _begins_anew(source)
+        text = _new_volume_note(source)
     notes.note_changed(service, "volumes", text)
 
 
-def _begins_anew(source: str) -> Text:
+def _new_volume_note(source: str) -> Text:
     if source.startswith((".", "/", "~", "$")) or _DRIVE.match(source):
         return say(
             "The host's {source} will not be mounted. The data goes into a new, empty "
             "volume.",
-            source=shown(source),
+            source=quote_value(source),
         )
     if source:
         return say(
             "The member gets a new, empty volume. An existing volume {source} is not "
             "changed.",
-            source=shown(source),
+            source=quote_value(source),
         )
     return say("The member gets a new, empty volume.")
 
 
-def places_of(written: Mapping[str, object] | str | int) -> tuple[str, str]:
+def parse_mount(written: Mapping[str, object] | str | int) -> tuple[str, str]:
     """Where it comes from and where it stands inside; no source: without a name."""
     if isinstance(written, Mapping):
         return str(written.get("source") or ""), str(written.get("target") or "")
-    text = fill(str(written)).text
+    text = interpolate(str(written)).text
     drive = text[:2] if _DRIVE.match(text) else ""
     source, given, rest = text.removeprefix(drive).partition(":")
     return (drive + source, rest.partition(":")[0]) if given else ("", text)

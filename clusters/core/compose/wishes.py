@@ -4,17 +4,17 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from clusters.core.compose.notes import Notes, shown
+from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, urls_of
-from clusters.core.compose.pictures import Make, Picture
+from clusters.core.compose.pictures import ImageVendor, ServiceImage
 from clusters.core.compose.services import Service
-from clusters.core.compose.variables import fill
-from clusters.core.names import RESERVED, is_label
+from clusters.core.compose.variables import interpolate
+from clusters.core.names import RESERVED, is_dns_label
 from clusters.core.spec import CLIENT_PORT, LOOPBACK, PEER_PORT
 from clusters.core.text import Text, say
 from clusters.core.topology import FIRST_PORT, LAST_PORT
 
-_LONGEST = 40
+_MAX_NAME_LENGTH = 40
 _PORT = re.compile(r":(\d{1,5})$")
 
 
@@ -35,11 +35,11 @@ class Ports:
     bind_address: str = LOOPBACK
 
 
-def member_name(service: Service, notes: Notes) -> str:
+def member_name(service: Service, notes: ImportNotes) -> str:
     """Its etcd name as a label: it becomes a host name."""
     written = service.settings.get("name", service.name)
     name = written if written != "default" else service.name
-    if is_label(name) and name not in RESERVED:
+    if is_dns_label(name) and name not in RESERVED:
         notes.note_imported(
             service.name, "", say("It becomes the member {name}.", name=name)
         )
@@ -47,17 +47,17 @@ def member_name(service: Service, notes: Notes) -> str:
     label = re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
     if not label or not label[0].isalpha() or label in RESERVED:
         label = f"etcd-{label}".rstrip("-")
-    label = label[:_LONGEST].rstrip("-")
+    label = label[:_MAX_NAME_LENGTH].rstrip("-")
     text = say(
         "The member {old} is renamed to {name}, because its name is also its hostname.",
-        old=shown(written),
+        old=quote_value(written),
         name=label,
     )
     notes.note_changed(service.name, "", text)
     return label
 
 
-def read_release(members: Sequence[Peer], version: str, notes: Notes) -> Release:
+def read_release(members: Sequence[Peer], version: str, notes: ImportNotes) -> Release:
     """One image and one version for all; a version that was given wins."""
     pictures = {peer.service.name: peer.service.picture for peer in members}
     first = next(iter(pictures.values()))
@@ -67,14 +67,14 @@ def read_release(members: Sequence[Peer], version: str, notes: Notes) -> Release
                 "{service} runs {this}, but {other} runs {first}. Choose one version "
                 "for the cluster.",
                 service=service,
-                this=shown(picture.reference),
+                this=quote_value(picture.reference),
                 other=next(iter(pictures)),
-                first=shown(first.reference),
+                first=quote_value(first.reference),
             )
             notes.reject(service, "image", "compose_versions_differ", text)
         if "$" in picture.reference and not version:
             hint = say("Or choose a version for the cluster.")
-            for variable in fill(picture.reference).missing:
+            for variable in interpolate(picture.reference).missing:
                 notes.note_missing(service, "image", variable, hint)
     chosen = version or first.version
     for service, picture in pictures.items():
@@ -82,32 +82,34 @@ def read_release(members: Sequence[Peer], version: str, notes: Notes) -> Release
     return Release(image=_image(first, version, notes), version=chosen)
 
 
-def _image(picture: Picture, version: str, notes: Notes) -> str:
+def _image(picture: ServiceImage, version: str, notes: ImportNotes) -> str:
     """The reference to ask for; none where the panel's own image is meant."""
     if not notes.capabilities.images:
         return ""
     stays = not version or version.removeprefix("v") == picture.version
-    if picture.vendor == Make.COPY:
+    if picture.vendor == ImageVendor.COPY:
         return picture.reference if stays and picture.version else picture.name
-    is_pinned = picture.vendor == Make.OFFICIAL and picture.digest and stays
+    is_pinned = picture.vendor == ImageVendor.OFFICIAL and picture.digest and stays
     return picture.reference if is_pinned else ""
 
 
-def _note_image(service: str, picture: Picture, chosen: str, notes: Notes) -> None:
+def _note_image(
+    service: str, picture: ServiceImage, chosen: str, notes: ImportNotes
+) -> None:
     if "$" in picture.reference and not chosen:
         return  # refused: see read_release
-    image = shown(picture.reference or say("a locally built image"))
+    image = quote_value(picture.reference or say("a locally built image"))
     if not notes.capabilities.images:
         _note_installed(service, image, chosen, notes)
         return
-    if picture.vendor == Make.BITNAMI:
+    if picture.vendor == ImageVendor.BITNAMI:
         text = say(
             "The official image is used instead of {image}, because the panel knows "
             "its paths and entrypoint.",
             image=image,
         )
         notes.note_changed(service, "image", text)
-    elif picture.vendor == Make.OTHER and "$" not in picture.reference:
+    elif picture.vendor == ImageVendor.OTHER and "$" not in picture.reference:
         text = say(
             "{image} is not a known etcd image. The official image is used instead.",
             image=image,
@@ -127,7 +129,7 @@ def _note_image(service: str, picture: Picture, chosen: str, notes: Notes) -> No
         notes.note_changed(service, "image", text)
 
 
-def _note_installed(service: str, image: Text, chosen: str, notes: Notes) -> None:
+def _note_installed(service: str, image: Text, chosen: str, notes: ImportNotes) -> None:
     text = say(
         "An etcd installed on this machine is used instead of {image}.", image=image
     )
@@ -140,7 +142,7 @@ def _note_installed(service: str, image: Text, chosen: str, notes: Notes) -> Non
     notes.note_changed(service, "image", text)
 
 
-def read_network(members: Sequence[Peer], notes: Notes) -> str:
+def read_network(members: Sequence[Peer], notes: ImportNotes) -> str:
     """The existing network that all of them are on; else the cluster makes its own."""
     if not notes.capabilities.networks:
         return ""
@@ -160,35 +162,37 @@ def read_network(members: Sequence[Peer], notes: Notes) -> str:
         for name in networks.own:
             text = say(
                 "The cluster gets its own network instead of {name}.",
-                name=shown(name),
+                name=quote_value(name),
             )
             notes.note_changed(peer.service.name, "networks", text)
         for name in networks.existing:
             if name == chosen:
-                text = say("It joins the network {name}.", name=shown(name))
+                text = say("It joins the network {name}.", name=quote_value(name))
                 notes.note_imported(peer.service.name, "networks", text)
             else:
-                text = say("It does not join the network {name}.", name=shown(name))
+                text = say(
+                    "It does not join the network {name}.", name=quote_value(name)
+                )
                 notes.note_changed(peer.service.name, "networks", text)
     return chosen
 
 
-def read_ports(members: Sequence[Peer], notes: Notes) -> Ports:
+def read_ports(members: Sequence[Peer], notes: ImportNotes) -> Ports:
     """Which ports of the host are published, and at which address of it."""
-    client = _one_kind(members, "listen_client_urls", CLIENT_PORT, notes)
-    peer = _one_kind(members, "listen_peer_urls", PEER_PORT, notes)
+    client = _read_ports_for(members, "listen_client_urls", CLIENT_PORT, notes)
+    peer = _read_ports_for(members, "listen_peer_urls", PEER_PORT, notes)
     if {*client} & {*peer}:
         peer = ()
     for each in members:
-        _note_strangers(each.service, notes)
-    return Ports(client=client, peer=peer, bind_address=_address(members, notes))
+        _note_other_ports(each.service, notes)
+    return Ports(client=client, peer=peer, bind_address=_bind_address(members, notes))
 
 
-def _note_strangers(service: Service, notes: Notes) -> None:
+def _note_other_ports(service: Service, notes: ImportNotes) -> None:
     """Ports of others that share the container, or that etcd has for its metrics."""
     known = {
-        _listening(service, "listen_client_urls", CLIENT_PORT),
-        _listening(service, "listen_peer_urls", PEER_PORT),
+        _listen_port(service, "listen_client_urls", CLIENT_PORT),
+        _listen_port(service, "listen_peer_urls", PEER_PORT),
     }
     for port in service.ports:
         if port.inside not in known:
@@ -200,10 +204,10 @@ def _note_strangers(service: Service, notes: Notes) -> None:
             notes.note_changed(service.name, "ports", text)
 
 
-def _one_kind(
-    members: Sequence[Peer], setting: str, usual: int, notes: Notes
+def _read_ports_for(
+    members: Sequence[Peer], setting: str, usual: int, notes: ImportNotes
 ) -> tuple[int, ...]:
-    found = [_published(peer.service, setting, usual) for peer in members]
+    found = [_published_port(peer.service, setting, usual) for peer in members]
     is_usable = all(FIRST_PORT <= port <= LAST_PORT for port in found)
     if is_usable and len(set(found)) == len(found):
         for peer, port in zip(members, found, strict=True):
@@ -240,19 +244,19 @@ def _one_kind(
 
 def published_client_port(service: Service) -> int:
     """Where the host finds it; 0 when the file does not say."""
-    return _published(service, "listen_client_urls", CLIENT_PORT)
+    return _published_port(service, "listen_client_urls", CLIENT_PORT)
 
 
-def _published(service: Service, setting: str, usual: int) -> int:
+def _published_port(service: Service, setting: str, usual: int) -> int:
     """The port of the host; 0 when none is named."""
-    inside = _listening(service, setting, usual)
+    inside = _listen_port(service, setting, usual)
     if service.networks.is_host:
         return inside
     outside = [port.outside for port in service.ports if port.inside == inside]
     return outside[0] if outside else 0
 
 
-def _listening(service: Service, setting: str, usual: int) -> int:
+def _listen_port(service: Service, setting: str, usual: int) -> int:
     for url in urls_of(service, setting):
         found = _PORT.search(url)
         if found:
@@ -260,7 +264,7 @@ def _listening(service: Service, setting: str, usual: int) -> int:
     return usual
 
 
-def _address(members: Sequence[Peer], notes: Notes) -> str:
+def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:
     """The one IPv4 address that all ports name; else loopback."""
     found = {address for peer in members for address in _addresses(peer.service)}
     if not found:

@@ -9,15 +9,15 @@ there, stopped, under theirs.
 
 from typing import Any
 
-from clusters.core.compose.own import KEY, own_note
-from clusters.core.container import DATA_DIR, Bounds, Container
-from clusters.core.leaving import exported, network_subnet
+from clusters.core.compose.own import KEY, build_export_metadata
+from clusters.core.container import DATA_DIR, Container, ContainerLimits
+from clusters.core.leaving import build_standalone_container, network_subnet
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 NETWORK = "net"
 
 
-def compose_of(
+def export_compose(
     spec: ClusterSpec, *, repository: str = "", host: str = ""
 ) -> dict[str, Any]:
     """The file, as data; of the members on one host when it is named."""
@@ -25,8 +25,9 @@ def compose_of(
     file = {
         "name": spec.name,
         "services": {
-            member.name: service_of(
-                exported(spec, member, repository), _volume_key(member)
+            member.name: build_service(
+                build_standalone_container(spec, member, repository),
+                _volume_key(member),
             )
             for member in members
         },
@@ -38,12 +39,12 @@ def compose_of(
         "volumes": {
             _volume_key(member): {"name": spec.volume(member)} for member in members
         },
-        KEY: own_note(spec),
+        KEY: build_export_metadata(spec),
     }
-    return {key: escaped(part) for key, part in file.items()}
+    return {key: escape_dollars(part) for key, part in file.items()}
 
 
-def start_line(spec: ClusterSpec, file: str = "") -> str:
+def compose_up_command(spec: ClusterSpec, file: str = "") -> str:
     """What one types to start it.
 
     Members whose addresses a zone names keep their subnet, which no two networks may
@@ -55,22 +56,22 @@ def start_line(spec: ClusterSpec, file: str = "") -> str:
     return up
 
 
-def service_of(made: Container, volume: str) -> dict[str, Any]:
+def build_service(made: Container, volume: str) -> dict[str, Any]:
     """The service that is this container; the file knows its volume by a key."""
     return {
         "image": made.image,
-        **_place(made),
+        **_network_keys(made),
         # No entry point of the image comes before etcd.
         "entrypoint": [],
         "command": list(made.command),
         "volumes": [f"{volume}:{DATA_DIR}"],
         "restart": made.restart,
         **({"labels": dict(made.labels)} if made.labels else {}),
-        **_bounded(made.bounds),
+        **_limit_keys(made.bounds),
     }
 
 
-def _place(made: Container) -> dict[str, Any]:
+def _network_keys(made: Container) -> dict[str, Any]:
     """Where it is reached: on a network of containers, or as a process would be."""
     if not made.network:
         return {"network_mode": "host"}
@@ -86,7 +87,7 @@ def _place(made: Container) -> dict[str, Any]:
     }
 
 
-def _bounded(bounds: Bounds) -> dict[str, Any]:
+def _limit_keys(bounds: ContainerLimits) -> dict[str, Any]:
     return {
         "cap_drop": list(bounds.dropped),
         "security_opt": list(bounds.security),
@@ -113,14 +114,14 @@ def _volume_key(member: MemberSpec) -> str:
     return f"{member.name}-data"
 
 
-def escaped(value: Any) -> Any:
+def escape_dollars(value: Any) -> Any:
     """Compose looks for variables in every text; `$$` is a plain dollar."""
     match value:
         case str():
             return value.replace("$", "$$")
         case list():
-            return [escaped(part) for part in value]
+            return [escape_dollars(part) for part in value]
         case dict():
-            return {key: escaped(part) for key, part in value.items()}
+            return {key: escape_dollars(part) for key, part in value.items()}
         case _:
             return value

@@ -16,14 +16,14 @@ from clusters.core.diagnosis.causes import (
     Cause,
     Remedy,
 )
-from clusters.core.diagnosis.log_lines import entry_of
+from clusters.core.diagnosis.log_lines import parse_json_entry
 from clusters.core.text import Text
 
 # A failed discovery is told in detail, and often names a general cause inside.
 ALL_CAUSES = (*DISCOVERY_CAUSES, *CAUSES, *DATA_CAUSES, *PROCESSOR_CAUSES)
 
 # No start mends these.
-FOR_GOOD = frozenset(
+PERMANENT_CAUSES = frozenset(
     {
         "data_damaged",
         "already_bootstrapped",
@@ -38,15 +38,17 @@ LINES_TO_READ = 200
 _LINES_TO_SHOW = 40
 
 # What a start writes first: etcd 3.5 and later, and 3.4.
-_STARTS = ("Running: ", "configuring peer listeners")
+_STARTUP_MESSAGES = ("Running: ", "configuring peer listeners")
 _VARIABLE = re.compile(r"environment variable")
-_BEFORE_A_START = re.compile(r"environment variable|Running http and grpc server")
+_PRE_STARTUP = re.compile(r"environment variable|Running http and grpc server")
 _FATAL = frozenset({"error", "dpanic", "panic", "fatal"})
 # etcd's own client warns in its own format, of what it tries again.
 _CLIENT = re.compile(r"(?:INFO|WARNING): \[core\]")
-_TRY = re.compile(r"failed to connect to \{Addr: \"(?P<address>[^\"]+)")
+_CONNECT_ATTEMPT = re.compile(r"failed to connect to \{Addr: \"(?P<address>[^\"]+)")
 _STACK = re.compile(r"goroutine \d+ (?:gp=\S+ .*)?\[")
-_NOT_WORDS = frozenset({"level", "ts", "caller", "msg", "error", "stacktrace", "args"})
+_SKIPPED_FIELDS = frozenset(
+    {"level", "ts", "caller", "msg", "error", "stacktrace", "args"}
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -72,16 +74,16 @@ class _Line:
     text: str
 
 
-def explain(lines: Sequence[str]) -> Explanation | None:
+def explain_log(lines: Sequence[str]) -> Explanation | None:
     """The cause that the last lines of a member name, if it is a known one."""
-    read = _last_run([_read(line, stack) for line, stack in _with_stacks(lines)])
-    for line, cause in _by_weight(_last_tries(read)):
+    read = _last_run([_parse_line(line, stack) for line, stack in _with_stacks(lines)])
+    for line, cause in _in_priority_order(_last_attempts(read)):
         found = cause.pattern.search(line.error) or cause.pattern.search(line.text)
         if found is not None:
             return Explanation(
                 code=cause.code,
-                cause=_filled(cause.text, found),
-                advice=_filled(cause.advice, found),
+                cause=_with_match_values(cause.text, found),
+                advice=_with_match_values(cause.advice, found),
                 line=line.raw,
                 is_wait=cause.is_wait,
                 remedy=cause.remedy,
@@ -89,13 +91,13 @@ def explain(lines: Sequence[str]) -> Explanation | None:
     return None
 
 
-def explain_any(logs: Iterable[Sequence[str]]) -> Explanation | None:
+def explain_logs(logs: Iterable[Sequence[str]]) -> Explanation | None:
     """The cause that one of several members names: why it ended before why it waits."""
-    found = [explanation for log in logs if (explanation := explain(log))]
+    found = [explanation for log in logs if (explanation := explain_log(log))]
     return min(found, key=lambda explanation: explanation.is_wait, default=None)
 
 
-def evidence(lines: Sequence[str], found: Explanation | None) -> tuple[str, ...]:
+def select_evidence(lines: Sequence[str], found: Explanation | None) -> tuple[str, ...]:
     """The last lines as people want to see them, with the one that says the cause."""
     told = without_stacks(lines)
     shown = told[-_LINES_TO_SHOW:]
@@ -114,7 +116,9 @@ def _with_stacks(lines: Sequence[str]) -> list[tuple[str, list[str]]]:
     told: list[tuple[str, list[str]]] = []
     in_stack = False
     for line in filter(str.strip, lines):
-        in_stack = bool(_STACK.search(line)) or (in_stack and entry_of(line) is None)
+        in_stack = bool(_STACK.search(line)) or (
+            in_stack and parse_json_entry(line) is None
+        )
         if in_stack and told:
             told[-1][1].append(line)
         else:
@@ -122,7 +126,7 @@ def _with_stacks(lines: Sequence[str]) -> list[tuple[str, list[str]]]:
     return told
 
 
-def _by_weight(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
+def _in_priority_order(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
     """Why it ended comes first, the last word first; then what it only warned of."""
     for line in reversed(lines):
         if line.is_final:
@@ -135,8 +139,8 @@ def _by_weight(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
             yield from ((line, cause) for line in warned)
 
 
-def _read(line: str, stack: Sequence[str]) -> _Line:
-    entry = entry_of(line)
+def _parse_line(line: str, stack: Sequence[str]) -> _Line:
+    entry = parse_json_entry(line)
     if entry is None:
         return _Line(
             raw=line,
@@ -145,7 +149,7 @@ def _read(line: str, stack: Sequence[str]) -> _Line:
             error="",
             text="\n".join([line, *stack]),
         )
-    rest = (f"{k}={v}" for k, v in entry.items() if k not in _NOT_WORDS)
+    rest = (f"{k}={v}" for k, v in entry.items() if k not in _SKIPPED_FIELDS)
     error = str(entry.get("error", ""))
     return _Line(
         raw=line,
@@ -158,16 +162,16 @@ def _read(line: str, stack: Sequence[str]) -> _Line:
 
 def _last_run(lines: list[_Line]) -> list[_Line]:
     """A log goes on over restarts; what ended an earlier run does not matter now."""
-    for words in _STARTS:
+    for words in _STARTUP_MESSAGES:
         starts = [n for n, line in enumerate(lines) if line.text.startswith(words)]
         if starts:
-            return [*_first_words(lines[: starts[-1]]), *lines[starts[-1] :]]
+            return [*_variable_warnings(lines[: starts[-1]]), *lines[starts[-1] :]]
     return lines
 
 
-def _last_tries(lines: list[_Line]) -> list[_Line]:
+def _last_attempts(lines: list[_Line]) -> list[_Line]:
     """Of the tries to reach one address, only the last says how it is now."""
-    tries = [_TRY.search(line.text) for line in lines]
+    tries = [_CONNECT_ATTEMPT.search(line.text) for line in lines]
     last = {found["address"]: n for n, found in enumerate(tries) if found}
     return [
         line
@@ -176,15 +180,15 @@ def _last_tries(lines: list[_Line]) -> list[_Line]:
     ]
 
 
-def _first_words(before: list[_Line]) -> Iterator[_Line]:
+def _variable_warnings(before: list[_Line]) -> Iterator[_Line]:
     """What a start says of its variables, before it says that it starts."""
     for line in reversed(before):
-        if not _BEFORE_A_START.search(line.text):
+        if not _PRE_STARTUP.search(line.text):
             return
         if _VARIABLE.search(line.text):
             yield line
 
 
-def _filled(text: Text, found: re.Match[str]) -> Text:
+def _with_match_values(text: Text, found: re.Match[str]) -> Text:
     values = {k: v for k, v in found.groupdict(default="?").items() if k in text.params}
     return Text(text.template, {**text.params, **values})

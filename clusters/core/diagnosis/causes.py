@@ -8,7 +8,7 @@ import re
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from clusters.core.lost import REPLACE
+from clusters.core.lost import REPLACE_ADVICE
 from clusters.core.text import NOTHING, Text, say
 
 
@@ -124,7 +124,7 @@ CAUSES = (
         "already_bootstrapped",
         r"has already been bootstrapped",
         say("The cluster already has this member, but the member has lost its data."),
-        REPLACE,
+        REPLACE_ADVICE,
         remedy=Remedy.REPLACE,
     ),
     Cause(
@@ -257,7 +257,7 @@ DATA_CAUSES = (
         r"|negative length|wrong wireType|unexpected end of group"
         r"|illegal wireType|\w+: illegal tag)",
         say("The member's data is damaged or incomplete."),
-        REPLACE,
+        REPLACE_ADVICE,
         remedy=Remedy.REPLACE,
     ),
     Cause(
@@ -364,13 +364,13 @@ PROCESSOR_CAUSES = (
 
 _NEW_TOKEN = say("Create the cluster again: each attempt gets a new token.")
 _SEE_OTHERS = say("Check that the other members are running.")
-_ASKED = (
+_DISCOVERY_ERROR = (
     r"(?:failed to get from discovery server|retry connecting to discovery service"
     r"|failed to get cluster size from discovery)"
 )
-_DIALLED = r"grpc: addrConn\S* failed to connect to \{Addr: \""
-_ASKING = rf"(?:{_ASKED}|{_DIALLED})"
-_REFUSED = r"(?P<words>(?:tls|x509): [^\"\\\n]{1,150})"
+_DIAL_ERROR = r"grpc: addrConn\S* failed to connect to \{Addr: \""
+_ANY_DISCOVERY_ERROR = rf"(?:{_DISCOVERY_ERROR}|{_DIAL_ERROR})"
+_TLS_ERROR = r"(?P<words>(?:tls|x509): [^\"\\\n]{1,150})"
 
 DISCOVERY_CAUSES = (
     # Tokens, v2 and v3
@@ -574,7 +574,7 @@ DISCOVERY_CAUSES = (
     ),
     Cause(
         "discovery_certificate_refused",
-        _ASKING + r".*?" + _REFUSED,
+        _ANY_DISCOVERY_ERROR + r".*?" + _TLS_ERROR,
         say("The discovery store's certificate was rejected ({words}).", words=""),
         say(
             "Configure the store's CA certificate for the members. v2 discovery does "
@@ -586,7 +586,7 @@ DISCOVERY_CAUSES = (
     Cause(
         "discovery_wants_tls",
         # A reset, when it closes before it has read all that was sent.
-        _DIALLED + r".*?error reading server preface: "
+        _DIAL_ERROR + r".*?error reading server preface: "
         r"(?:EOF|(?:read tcp \S+ read: )?connection reset by peer)",
         say("The discovery store closes the connection. It probably expects TLS."),
         say("Use the store's https URL, and add its CA certificate."),
@@ -595,7 +595,7 @@ DISCOVERY_CAUSES = (
     ),
     Cause(
         "discovery_name_unknown",
-        _ASKING + r".*?lookup (?P<name>\S+?)\.? on \S+: ",
+        _ANY_DISCOVERY_ERROR + r".*?lookup (?P<name>\S+?)\.? on \S+: ",
         say(
             "The hostname of the discovery service, {name}, cannot be resolved.",
             name="",
@@ -606,7 +606,7 @@ DISCOVERY_CAUSES = (
     ),
     Cause(
         "discovery_unreachable",
-        rf"(?:{_ASKED}(?:.*?(?:url|endpoints)=)?|{_DIALLED})(?P<url>[\w\[][^\s,\"]*)?",
+        rf"(?:{_DISCOVERY_ERROR}(?:.*?(?:url|endpoints)=)?|{_DIAL_ERROR})(?P<url>[\w\[][^\s,\"]*)?",
         say(
             "The discovery service at {url} does not answer. The member keeps trying.",
             url="?",

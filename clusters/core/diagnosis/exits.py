@@ -2,30 +2,30 @@
 
 import signal
 
-from clusters.core.observed import InstanceSeen
+from clusters.core.observed import ObservedInstance
 from clusters.core.text import Text, say
 
 # Shells and engines add this to the number of a signal.
-_SIGNALLED = 128
+_SIGNAL_OFFSET = 128
 # The exit code that an engine records for a container whose end it did not see.
-_UNSEEN = 255
+_UNOBSERVED_EXIT = 255
 
 
-def how_ended(seen: InstanceSeen) -> Text:
+def describe_exit(seen: ObservedInstance) -> Text:
     """One sentence; a code that says more than a number is translated."""
     code = seen.exit_code
     if code is None:
         return say("The exit code is unknown.")
     if seen.is_out_of_memory:
         return say("It was killed (SIGKILL) because it ran out of memory.")
-    if code == _UNSEEN:
+    if code == _UNOBSERVED_EXIT:
         return say("It stopped together with its engine or machine.")
-    return _SIGNALS.get(code - _SIGNALLED) or _by_number(code)
+    return _SIGNALS.get(code - _SIGNAL_OFFSET) or _describe_code(code)
 
 
-def _by_number(code: int) -> Text:
+def _describe_code(code: int) -> Text:
     try:
-        name = signal.Signals(code - _SIGNALLED).name
+        name = signal.Signals(code - _SIGNAL_OFFSET).name
     except ValueError:
         return say("It exited with code {code}.", code=code)
     return say("It was terminated by a signal ({name}).", name=name)
@@ -42,6 +42,6 @@ _SIGNALS = {
 }
 
 
-def when_ended(seen: InstanceSeen) -> str:
+def format_exit_time(seen: ObservedInstance) -> str:
     """The time in UTC, to the second; empty when it is unknown."""
     return seen.ended_at[:19].replace("T", " ")

@@ -7,14 +7,14 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 _SHOWN = frozenset({"level", "ts", "caller", "logger", "msg", "error", "stacktrace"})
-_LONGEST_DETAIL = 300
-_MOMENT = re.compile(
+_MAX_DETAILS_LENGTH = 300
+_TIMESTAMP = re.compile(
     r"(?P<day>\d{4}-\d\d-\d\d)[T ](?P<time>\d\d:\d\d:\d\d(?:\.\d{1,3})?)"
 )
 _UTC = re.compile(r"(?:Z|[+-]00:?00)$")
-_TEXTS = (
+_TEXT_FORMATS = (
     # 2026-12-18 05:30:00.123456 W | etcdserver: …
-    re.compile(rf"{_MOMENT.pattern}\d* (?P<level>[CEWNIDT]) \| (?P<message>.*)"),
+    re.compile(rf"{_TIMESTAMP.pattern}\d* (?P<level>[CEWNIDT]) \| (?P<message>.*)"),
     # raft2026/12/18 05:30:00 INFO: …, beside the old format
     re.compile(
         r"(?:raft)?(?P<day>\d{4}/\d\d/\d\d) (?P<time>\d\d:\d\d:\d\d)"
@@ -76,11 +76,11 @@ def read_lines(lines: Iterable[str]) -> Iterator[LogLine]:
 
 
 def read_line(raw: str) -> LogLine:
-    entry = entry_of(raw)
-    return _of_json(raw, entry) if entry is not None else _of_text(raw)
+    entry = parse_json_entry(raw)
+    return _from_json(raw, entry) if entry is not None else _from_text(raw)
 
 
-def entry_of(line: str) -> Mapping[str, Any] | None:
+def parse_json_entry(line: str) -> Mapping[str, Any] | None:
     """The fields of a line of JSON; an engine may have put its time before it."""
     start = line.find("{")
     try:
@@ -90,14 +90,14 @@ def entry_of(line: str) -> Mapping[str, Any] | None:
     return entry if isinstance(entry, dict) and "msg" in entry else None
 
 
-def _of_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
+def _from_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
     moment = str(entry.get("ts", ""))
-    found = _MOMENT.match(moment)
+    found = _TIMESTAMP.match(moment)
     message = str(entry["msg"]).strip()
     if error := entry.get("error"):
         message = f"{message}: {_plain(error)}" if message else _plain(error)
     rest = " ".join(f"{k}={_plain(v)}" for k, v in entry.items() if k not in _SHOWN)
-    is_long = len(rest) > _LONGEST_DETAIL
+    is_long = len(rest) > _MAX_DETAILS_LENGTH
     return LogLine(
         message=message,
         raw=raw,
@@ -105,12 +105,12 @@ def _of_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
         time=found["time"] if found else "",
         is_utc=bool(_UTC.search(moment)),
         level=str(entry.get("level", "")),
-        details=f"{rest[:_LONGEST_DETAIL]}…" if is_long else rest,
+        details=f"{rest[:_MAX_DETAILS_LENGTH]}…" if is_long else rest,
     )
 
 
-def _of_text(raw: str) -> LogLine:
-    for pattern in _TEXTS:
+def _from_text(raw: str) -> LogLine:
+    for pattern in _TEXT_FORMATS:
         if found := pattern.fullmatch(raw.strip()):
             told = found.groupdict("")
             level = told["level"]

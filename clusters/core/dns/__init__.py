@@ -14,13 +14,13 @@ from clusters.core.text import NOTHING, Text, say
 
 # RFC 1035 and RFC 1123: 63 bytes a label, 253 a name.
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
-LONGEST_NAME = 253
+MAX_NAME_LENGTH = 253
 # The longest label is that of the https set: _etcd-server-ssl-NAME.
-LONGEST_SERVICE_NAME = 63 - len("_etcd-server-ssl-")
+MAX_SERVICE_NAME_LENGTH = 63 - len("_etcd-server-ssl-")
 # Room for the longest record below it: a service of the longest name, and _tcp.
-LONGEST_DOMAIN = LONGEST_NAME - 63 - len("._tcp.")
+MAX_DOMAIN_LENGTH = MAX_NAME_LENGTH - 63 - len("._tcp.")
 
-LINES_TTL = 60
+DEFAULT_TTL = 60
 DNS_PORT = 53
 
 
@@ -64,7 +64,7 @@ class Zone:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ZoneSeen:
+class ObservedZone:
     """What one name server said of a zone.
 
     A name it knows nothing of has no records here. `refused` are the names that it
@@ -80,25 +80,25 @@ class ZoneSeen:
     advice: Text = NOTHING
 
 
-def plain_domain(written: str) -> str:
+def normalize_domain(written: str) -> str:
     """A domain as the panel keeps it: one trailing dot says nothing."""
     return written.strip().lower().removesuffix(".")
 
 
 def domain_problem(written: str) -> Text | None:
     """Why members cannot meet below this domain."""
-    domain = plain_domain(written)
+    domain = normalize_domain(written)
     labels = domain.split(".")
     if not domain:
         return say("Enter the domain that contains the records, such as example.com.")
     if _is_address(domain) or labels[-1].isdecimal() or domain == "localhost":
         return say("“{name}” is a host. Enter a domain.", name=domain[:60])
-    if len(domain) > LONGEST_DOMAIN:
+    if len(domain) > MAX_DOMAIN_LENGTH:
         return say(
             "The domain has {count} characters. It can have at most {most}, to leave "
             "room for the names below it.",
             count=len(domain),
-            most=LONGEST_DOMAIN,
+            most=MAX_DOMAIN_LENGTH,
         )
     wrong = [label for label in labels if not _LABEL.fullmatch(label)]
     if wrong:
@@ -114,11 +114,11 @@ def service_name_problem(written: str) -> Text | None:
     """Why etcd cannot look for a service of this name; none is fine."""
     if not written:
         return None
-    if len(written) > LONGEST_SERVICE_NAME or not _LABEL.fullmatch(written):
+    if len(written) > MAX_SERVICE_NAME_LENGTH or not _LABEL.fullmatch(written):
         return say(
             "Use at most {most} characters: a-z, 0-9 and hyphens. Begin and end with "
             "a letter or a digit.",
-            most=LONGEST_SERVICE_NAME,
+            most=MAX_SERVICE_NAME_LENGTH,
         )
     if written == "ssl" or written.startswith("ssl-"):
         return say(
@@ -162,7 +162,7 @@ def address_records(zone: Zone) -> tuple[AddressRecord, ...]:
     return tuple(AddressRecord(name=name, address=at) for name, at in named)
 
 
-def zone_lines(zone: Zone, ttl: int = LINES_TTL) -> tuple[str, ...]:
+def zone_lines(zone: Zone, ttl: int = DEFAULT_TTL) -> tuple[str, ...]:
     """The records as lines of a zone file; they fit any file, whatever its origin."""
     services = (*server_records(zone), *client_records(zone))
     return (
@@ -182,17 +182,17 @@ def _is_address(text: str) -> bool:
     return True
 
 
-def zone_of(spec: ClusterSpec) -> Zone:
+def build_zone(spec: ClusterSpec) -> Zone:
     """The records that etcd and its clients look for, also of a member that is being
     replaced."""
     return Zone(
         domain=spec.ticket.domain,
         service_name=spec.ticket.service_name,
-        members=tuple(_of_member(spec, member) for member in spec.peers),
+        members=tuple(_zone_member(spec, member) for member in spec.peers),
     )
 
 
-def _of_member(spec: ClusterSpec, member: MemberSpec) -> ZoneMember:
+def _zone_member(spec: ClusterSpec, member: MemberSpec) -> ZoneMember:
     if spec.capabilities.networks:
         address, client, peer = member.address, CLIENT_PORT, PEER_PORT
     else:

@@ -2,13 +2,17 @@
 
 from collections.abc import Iterator, Mapping
 
-from clusters.core.dns import Zone, ZoneSeen, address_records, client_records
-from clusters.core.dns.srv_findings import block, https_findings, srv_findings
+from clusters.core.dns import ObservedZone, Zone, address_records, client_records
+from clusters.core.dns.srv_findings import (
+    blocking_finding,
+    https_findings,
+    srv_findings,
+)
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import Value, say
 
 
-def zone_findings(zone: Zone, seen: Mapping[str, ZoneSeen]) -> tuple[Finding, ...]:
+def zone_findings(zone: Zone, seen: Mapping[str, ObservedZone]) -> tuple[Finding, ...]:
     """What each name server says, by its address; a member may ask any of them."""
     heard = {server: said for server, said in seen.items() if not said.code}
     # A member waits for a silent server, and then asks the next.
@@ -26,40 +30,40 @@ def zone_findings(zone: Zone, seen: Mapping[str, ZoneSeen]) -> tuple[Finding, ..
     )
     alike: dict[str, list[str]] = {}
     for server, said in heard.items():
-        alike.setdefault(_essence(zone, said), []).append(server)
+        alike.setdefault(_comparison_key(zone, said), []).append(server)
     sides = list(alike.values())
     parted = (_disagreement(sides),) if sides[1:] else ()
     compared = (
-        f for side in sides for f in compare(zone, heard[side[0]], ", ".join(side))
+        f for side in sides for f in compare_zone(zone, heard[side[0]], ", ".join(side))
     )
     return (*silent, *parted, *compared)
 
 
-def compare(zone: Zone, seen: ZoneSeen, server: str) -> tuple[Finding, ...]:
+def compare_zone(zone: Zone, seen: ObservedZone, server: str) -> tuple[Finding, ...]:
     """Target, address and port of each record, one by one."""
-    said = (*_records(zone, seen, server), *https_findings(zone, seen, server))
+    said = (*_record_findings(zone, seen, server), *https_findings(zone, seen, server))
     is_wrong = any(finding.level == FindingLevel.BLOCK for finding in said)
     passed = () if is_wrong else (_complete(zone, server),)
-    return (*passed, *said, *_clients(zone, seen, server))
+    return (*passed, *said, *_client_findings(zone, seen, server))
 
 
-def _essence(zone: Zone, seen: ZoneSeen) -> str:
+def _comparison_key(zone: Zone, seen: ObservedZone) -> str:
     """What decides a first start, to be compared between servers."""
     services = [seen.srv.get(name, ()) for name in (zone.server_name, zone.https_name)]
     return repr((services, sorted(seen.addresses.items())))
 
 
-def _records(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]:
+def _record_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
     yield from srv_findings(zone, seen, server)
     wanted: dict[str, set[str]] = {}
     for record in address_records(zone):
         wanted.setdefault(record.name, set()).add(record.address)
     for name, addresses in wanted.items():
-        yield from _addresses(name, addresses, seen, server)
+        yield from _address_findings(name, addresses, seen, server)
 
 
-def _addresses(
-    name: str, wanted: set[str], seen: ZoneSeen, server: str
+def _address_findings(
+    name: str, wanted: set[str], seen: ObservedZone, server: str
 ) -> Iterator[Finding]:
     got = seen.addresses.get(name, ())
     values: dict[str, Value] = {
@@ -82,7 +86,7 @@ def _addresses(
             name=name,
             wanted=values["wanted"],
         )
-        yield block(server, name, "address_missing", text, advice)
+        yield blocking_finding(server, name, "address_missing", text, advice)
     elif set(got) != wanted:
         text = say(
             "{server}: {name} resolves to {got}, not to {wanted}. A cluster could "
@@ -90,11 +94,11 @@ def _addresses(
             **values,
         )
         advice = say("Keep one A record, with {wanted}.", wanted=values["wanted"])
-        yield block(server, name, "address_wrong", text, advice)
+        yield blocking_finding(server, name, "address_wrong", text, advice)
 
 
-def _refused(name: str, seen: ZoneSeen, server: str) -> Finding:
-    return block(
+def _refused(name: str, seen: ObservedZone, server: str) -> Finding:
+    return blocking_finding(
         server,
         name,
         "dns_failed",
@@ -108,7 +112,7 @@ def _refused(name: str, seen: ZoneSeen, server: str) -> Finding:
     )
 
 
-def _clients(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]:
+def _client_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
     name = zone.client_name
     got = {(record.target, record.port) for record in seen.srv.get(name, ())}
     wanted = {(record.target, record.port) for record in client_records(zone)}

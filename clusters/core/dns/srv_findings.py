@@ -8,15 +8,17 @@ that never comes, or in none.
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from clusters.core.dns import Zone, ZoneMember, ZoneSeen, server_records
+from clusters.core.dns import ObservedZone, Zone, ZoneMember, server_records
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.meeting import SrvRecord
 from clusters.core.text import Text, Value, say
 
-_APART = say("Remove it, or use a different service name for this cluster.")
+_REMOVE_ADVICE = say("Remove it, or use a different service name for this cluster.")
 
 
-def block(server: str, name: str, code: str, text: Text, advice: Text) -> Finding:
+def blocking_finding(
+    server: str, name: str, code: str, text: Text, advice: Text
+) -> Finding:
     """A finding about one name, said by one name server, that stops a create."""
     return Finding(
         code=code,
@@ -27,12 +29,12 @@ def block(server: str, name: str, code: str, text: Text, advice: Text) -> Findin
     )
 
 
-def srv_findings(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]:
+def srv_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
     """What is wrong with the records by which members find their peers."""
     there = seen.srv.get(zone.server_name, ())
     ends = Counter((record.target, record.port) for record in there)
     yield from (
-        _twice(zone, server, end, count) for end, count in ends.items() if count > 1
+        _duplicate(zone, server, end, count) for end, count in ends.items() if count > 1
     )
     members = {(m.fqdn, m.peer_port): m for m in zone.members}
     extra = [
@@ -44,7 +46,7 @@ def srv_findings(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]:
         if (record.target, record.port) in ends:
             continue
         member = members[record.target, record.port]
-        near = _nearest(member, extra, seen)
+        near = _find_mistyped_record(member, extra, seen)
         if near is None:
             yield _missing(record, member, server)
             continue
@@ -53,7 +55,7 @@ def srv_findings(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]:
     yield from (_extra(record, seen, server) for record in extra)
 
 
-def https_findings(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]:
+def https_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
     """Records of https peers beside those of http peers: etcd adds them up."""
     name = zone.https_name
     there = seen.srv.get(name, ())
@@ -72,13 +74,13 @@ def https_findings(zone: Zone, seen: ZoneSeen, server: str) -> Iterator[Finding]
             count=len(there),
             alive=len(alive),
         ),
-        advice=_APART,
+        advice=_REMOVE_ADVICE,
         data={"server": server, "name": name},
     )
 
 
-def _nearest(
-    member: ZoneMember, extra: Sequence[SrvRecord], seen: ZoneSeen
+def _find_mistyped_record(
+    member: ZoneMember, extra: Sequence[SrvRecord], seen: ObservedZone
 ) -> SrvRecord | None:
     """The record that somebody wrote for this member, but with a mistake."""
     for record in extra:
@@ -92,7 +94,7 @@ def _nearest(
 
 
 def _missing(record: SrvRecord, member: ZoneMember, server: str) -> Finding:
-    return block(
+    return blocking_finding(
         server,
         record.name,
         "srv_missing",
@@ -114,7 +116,7 @@ def _missing(record: SrvRecord, member: ZoneMember, server: str) -> Finding:
 def _wrong(got: SrvRecord, member: ZoneMember, server: str) -> Finding:
     if got.target == member.fqdn:
         return _wrong_port(got, member, server)
-    return block(
+    return blocking_finding(
         server,
         got.name,
         "srv_wrong_target",
@@ -133,7 +135,7 @@ def _wrong(got: SrvRecord, member: ZoneMember, server: str) -> Finding:
 
 
 def _wrong_port(got: SrvRecord, member: ZoneMember, server: str) -> Finding:
-    return block(
+    return blocking_finding(
         server,
         got.name,
         "srv_wrong_port",
@@ -151,7 +153,7 @@ def _wrong_port(got: SrvRecord, member: ZoneMember, server: str) -> Finding:
     )
 
 
-def _extra(record: SrvRecord, seen: ZoneSeen, server: str) -> Finding:
+def _extra(record: SrvRecord, seen: ObservedZone, server: str) -> Finding:
     values: dict[str, Value] = {
         "server": server,
         "name": record.name,
@@ -164,7 +166,7 @@ def _extra(record: SrvRecord, seen: ZoneSeen, server: str) -> Finding:
             "member of this cluster. etcd would wait for this additional member.",
             **values,
         )
-        return block(server, record.name, "srv_extra", text, _APART)
+        return blocking_finding(server, record.name, "srv_extra", text, _REMOVE_ADVICE)
     return Finding(
         code="srv_extra",
         level=FindingLevel.WARN,
@@ -173,13 +175,13 @@ def _extra(record: SrvRecord, seen: ZoneSeen, server: str) -> Finding:
             "an address. etcd ignores it until there is one.",
             **values,
         ),
-        advice=_APART,
+        advice=_REMOVE_ADVICE,
         data={"server": server, "name": record.name},
     )
 
 
-def _twice(zone: Zone, server: str, end: tuple[str, int], count: int) -> Finding:
-    return block(
+def _duplicate(zone: Zone, server: str, end: tuple[str, int], count: int) -> Finding:
+    return blocking_finding(
         server,
         zone.server_name,
         "srv_twice",

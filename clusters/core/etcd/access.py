@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,7 +41,7 @@ class Trust:
 class Credentials:
     """An etcd user and TLS settings; without `trust`, https uses the system's CAs."""
 
-    login: Login | None = None
+    login: EtcdLogin | None = None
     trust: Trust | None = None
 
 

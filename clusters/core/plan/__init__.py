@@ -120,11 +120,11 @@ class Step:
 Plan = tuple[Step, ...]
 
 
-def on(member: MemberSpec, kind: StepKind, cause: Text) -> Step:
+def member_step(member: MemberSpec, kind: StepKind, cause: Text) -> Step:
     """A step about one member, on its host."""
     return Step(kind=kind, target=member.name, host=member.host, cause=cause)
 
 
-def render(plan: Iterable[Step]) -> str:
+def format_plan(plan: Iterable[Step]) -> str:
     """One line a step: target, verb and cause."""
     return "\n".join(str(step) for step in plan)

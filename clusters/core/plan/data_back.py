@@ -4,20 +4,20 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan, Step, StepKind, on
+from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.order import in_phases
 from clusters.core.plan.restoring import (
     commit_step,
+    members_with_instance,
     restart_policy_steps,
     start_phases,
-    those_there,
 )
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData
 from clusters.core.text import say
 from clusters.core.topology import quorum
 
 
-def data_as_before(
+def restore_rollback_target(
     now: ClusterSpec, planned: ClusterSpec, stopped: Collection[str]
 ) -> ClusterSpec:
     """The definition as it still is, for the members that were stopped; what was
@@ -32,11 +32,11 @@ def data_as_before(
     return replace(now, named=tuple(stopped), old_data=(*now.old_data, *new))
 
 
-def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """The members as they were, with the data that they had; all together, for none
     serves alone. Whose data was gone before stays away."""
     stopped = {member.name for member in spec.about}
-    found = those_there(spec, observed)
+    found = members_with_instance(spec, observed)
     there = [m for m in found if m.name in stopped]
     kept = [m for m in spec.about if _has_data(spec, m, observed)]
     cause = say("rolling back the change")
@@ -49,9 +49,9 @@ def plan_data_back(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         for old in spec.old_data
         if not old.since
     ]
-    gone = [on(member, StepKind.REMOVE_MEMBER, cause) for member in there]
+    gone = [member_step(member, StepKind.REMOVE_MEMBER, cause) for member in there]
     waits = [
-        on(m, StepKind.AWAIT_MEMBER, say("the member must serve again"))
+        member_step(m, StepKind.AWAIT_MEMBER, say("the member must serve again"))
         for m in awaited
     ]
     policies = restart_policy_steps(spec, kept)

@@ -14,12 +14,12 @@ def with_member(spec: ClusterSpec, member: MemberSpec) -> ClusterSpec:
     return replace(spec, members=members)
 
 
-def sized(spec: ClusterSpec) -> ClusterSpec:
+def with_computed_size(spec: ClusterSpec) -> ClusterSpec:
     """The definition with the size that its members make."""
     return replace(spec, size=sum(member.counts for member in spec.peers))
 
 
-def settled(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:
+def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:
     """The definition after a step has succeeded."""
     if step.kind == StepKind.COMMIT_OPTIONS:
         following = min(step.turn, len(spec.rounds) - 1)
@@ -31,30 +31,32 @@ def settled(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> Cluster
     if member is None:
         return spec
     if step.kind == StepKind.FORGET_MEMBER:
-        return _without(spec, member, result.get("volume", ""))
-    return sized(with_member(spec, _after(spec, member, step, result)))
+        return _without_member(spec, member, result.get("volume", ""))
+    return with_computed_size(
+        with_member(spec, _member_after_step(spec, member, step, result))
+    )
 
 
-def _after(
+def _member_after_step(
     spec: ClusterSpec, member: MemberSpec, step: Step, result: Mapping[str, Any]
 ) -> MemberSpec:
     if step.kind == StepKind.JOIN_CLUSTER:
         return replace(member, **result)
     if step.kind == StepKind.LEAVE_CLUSTER and member.name in spec.named:
-        return left(member)
+        return as_departed(member)
     if step.kind == StepKind.AWAIT_MEMBER and member.role == Role.LEARNER:
         return replace(member, role=Role.VOTER, counts=True)
     return member
 
 
-def left(member: MemberSpec) -> MemberSpec:
+def as_departed(member: MemberSpec) -> MemberSpec:
     """One that etcd has forgotten, and that nobody is to start again."""
     return replace(member, role=Role.LEARNER, etcd_id="", counts=False)
 
 
-def _without(spec: ClusterSpec, member: MemberSpec, volume: str) -> ClusterSpec:
+def _without_member(spec: ClusterSpec, member: MemberSpec, volume: str) -> ClusterSpec:
     """Data that it has left is kept for a while."""
     old = OldData(member=member.name, host=member.host, volume=volume)
     members = tuple(m for m in spec.members if m.name != member.name)
     old_data = (*spec.old_data, *([old] if volume else []))
-    return sized(replace(spec, members=members, old_data=old_data))
+    return with_computed_size(replace(spec, members=members, old_data=old_data))

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from clusters.core.addresses import origin_of
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState
-from clusters.core.plan import Step, StepKind, on
+from clusters.core.plan import Step, StepKind, member_step
 from clusters.core.spec import BY_REGISTRY, BootstrapMode, ClusterSpec
 from clusters.core.text import Text, say
 
@@ -16,29 +16,31 @@ DNS_IMAGE = "dns"
 DNS_PIN = ":dns"
 
 
-def place_of(spec: ClusterSpec) -> str:
+def get_discovery_target(spec: ClusterSpec) -> str:
     """Where members meet, by the name under which people know it."""
     ticket = spec.ticket
     return ticket.store or ticket.service or ticket.domain or origin_of(ticket.url)
 
 
-def checking_steps(spec: ClusterSpec) -> Iterator[Step]:
+def discovery_check_steps(spec: ClusterSpec) -> Iterator[Step]:
     if spec.bootstrap != BootstrapMode.STATIC:
         yield Step(
             kind=StepKind.CHECK_DISCOVERY,
-            target=place_of(spec),
+            target=get_discovery_target(spec),
             cause=say("members discover one another there"),
         )
 
 
-def meeting_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def discovery_setup_steps(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> Iterator[Step]:
     """What must be there before the first member starts."""
     if spec.bootstrap in BY_REGISTRY:
         cause = say("members register with this token, which only this cluster uses")
-        target = place_of(spec)
+        target = get_discovery_target(spec)
         yield Step(kind=StepKind.PREPARE_DISCOVERY, target=target, cause=cause)
     if spec.ticket.attach_on:
-        yield _attached(
+        yield _store_step(
             spec, StepKind.ATTACH_STORE, say("members connect to the store by its name")
         )
     if spec.has_own_dns:
@@ -48,30 +50,36 @@ def meeting_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step
 def registration_steps(spec: ClusterSpec) -> Iterator[Step]:
     if spec.bootstrap in BY_REGISTRY:
         cause = say("every member must register ({size} in total)", size=spec.size)
-        yield Step(kind=StepKind.AWAIT_REGISTRATION, target=place_of(spec), cause=cause)
+        yield Step(
+            kind=StepKind.AWAIT_REGISTRATION,
+            target=get_discovery_target(spec),
+            cause=cause,
+        )
 
 
 def proxy_steps(spec: ClusterSpec) -> Iterator[Step]:
     for member in spec.proxies:
         cause = say("a proxy starts once the cluster has formed")
-        yield on(member, StepKind.START_PROXY, cause)
-        yield on(member, StepKind.AWAIT_PROXY, say("the proxy must reach the members"))
+        yield member_step(member, StepKind.START_PROXY, cause)
+        yield member_step(
+            member, StepKind.AWAIT_PROXY, say("the proxy must reach the members")
+        )
 
 
-def parting_steps(spec: ClusterSpec) -> Iterator[Step]:
+def detach_store_steps(spec: ClusterSpec) -> Iterator[Step]:
     if spec.ticket.attach_on:
-        yield _attached(
+        yield _store_step(
             spec,
             StepKind.DETACH_STORE,
             say("members need the store only to form the cluster"),
         )
 
 
-def meeting_removal_steps(spec: ClusterSpec, cause: Text) -> Iterator[Step]:
+def discovery_removal_steps(spec: ClusterSpec, cause: Text) -> Iterator[Step]:
     if spec.ticket.attach_on:
-        yield _attached(spec, StepKind.DETACH_STORE, cause)
+        yield _store_step(spec, StepKind.DETACH_STORE, cause)
     if spec.has_own_dns:
-        yield _dns(spec, StepKind.REMOVE_DNS, cause)
+        yield _dns_step(spec, StepKind.REMOVE_DNS, cause)
 
 
 def dns_repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
@@ -84,13 +92,13 @@ def dns_repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[S
     if not spec.has_own_dns or host is None or not host.facts.usable:
         return
     if host.dns is None and (host.dns_image or host.old_dns_image):
-        yield _dns(spec, StepKind.CREATE_DNS, say("the name server is missing"))
-        yield _dns(spec, StepKind.START_DNS, say("needs to be started"))
+        yield _dns_step(spec, StepKind.CREATE_DNS, say("the name server is missing"))
+        yield _dns_step(spec, StepKind.START_DNS, say("needs to be started"))
     elif host.dns is not None and host.dns.state == RunState.EXITED:
-        yield _dns(spec, StepKind.START_DNS, say("the name server stopped"))
+        yield _dns_step(spec, StepKind.START_DNS, say("the name server stopped"))
 
 
-def dns_renewal_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def dns_refresh_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     """Let the cluster's own name server tell of its present members.
 
     Only clients ask it: members have their names from the engine.
@@ -99,7 +107,7 @@ def dns_renewal_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[
     if not spec.has_own_dns or seen is None or not seen.facts.usable:
         return
     cause = say("clients look up the members there")
-    yield _dns(spec, StepKind.REMOVE_DNS, cause)
+    yield _dns_step(spec, StepKind.REMOVE_DNS, cause)
     yield from _dns_steps(spec, replace(observed, hosts=_without_dns(seen)))
 
 
@@ -107,7 +115,7 @@ def _without_dns(seen: ObservedHost) -> dict[str, ObservedHost]:
     return {seen.name: replace(seen, dns=None)}
 
 
-def _attached(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
+def _store_step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
     ticket = spec.ticket
     return Step(kind=kind, target=ticket.store, host=ticket.attach_on, cause=cause)
 
@@ -120,15 +128,17 @@ def _dns_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
             kind=StepKind.PULL_IMAGE, target=DNS_IMAGE, host=spec.hosts[0], cause=cause
         )
     if seen is None or seen.dns is None:
-        yield _dns(spec, StepKind.CREATE_DNS, say("members look up SRV records there"))
-    yield _dns(
+        yield _dns_step(
+            spec, StepKind.CREATE_DNS, say("members look up SRV records there")
+        )
+    yield _dns_step(
         spec,
         StepKind.START_DNS,
         say("the name server must answer before members start"),
     )
-    yield _dns(spec, StepKind.AWAIT_DNS, say("every record must be correct"))
+    yield _dns_step(spec, StepKind.AWAIT_DNS, say("every record must be correct"))
 
 
-def _dns(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
+def _dns_step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
     host = spec.hosts[0]
     return Step(kind=kind, target=spec.dns_instance, host=host, cause=cause)

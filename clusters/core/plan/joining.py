@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Step, StepKind, on
+from clusters.core.plan import Step, StepKind, member_step
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 
@@ -22,22 +22,24 @@ def image_steps(
         )
 
 
-def entering_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
+def join_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     """All that is left to do for a new member, whether it has joined already or not."""
     if member.waits_to_join:
-        yield on(member, StepKind.CREATE_VOLUME, say("stores the new member's data"))
+        yield member_step(
+            member, StepKind.CREATE_VOLUME, say("stores the new member's data")
+        )
         cause = say("joins as a learner to copy the data")
-        yield on(member, StepKind.JOIN_CLUSTER, cause)
-    yield on(member, StepKind.CREATE_MEMBER, say("needs to be created"))
-    yield on(member, StepKind.START_MEMBER, say("needs to be started"))
-    yield from joining_steps(spec, member)
+        yield member_step(member, StepKind.JOIN_CLUSTER, cause)
+    yield member_step(member, StepKind.CREATE_MEMBER, say("needs to be created"))
+    yield member_step(member, StepKind.START_MEMBER, say("needs to be started"))
+    yield from promotion_steps(spec, member)
 
 
-def joining_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
+def promotion_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
     """What is left to do for a learner that was started."""
     cause = say("becomes a voter once it has caught up")
-    yield on(member, StepKind.PROMOTE_MEMBER, cause)
+    yield member_step(member, StepKind.PROMOTE_MEMBER, cause)
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it votes")
-        yield on(member, StepKind.SET_RESTART_POLICY, cause)
-    yield on(member, StepKind.AWAIT_MEMBER, say("the member must serve"))
+        yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
+    yield member_step(member, StepKind.AWAIT_MEMBER, say("the member must serve"))

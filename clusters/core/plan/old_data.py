@@ -6,7 +6,7 @@ from typing import Any
 
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
-from clusters.core.plan.order import linked
+from clusters.core.plan.order import with_dependencies
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
@@ -19,7 +19,7 @@ def with_old_data_of(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSp
 
 
 def plan_clean_up(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
-    return linked(
+    return with_dependencies(
         Step(
             kind=StepKind.REMOVE_OLD_DATA,
             target=old.volume,

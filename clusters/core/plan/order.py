@@ -29,7 +29,7 @@ _CHECKED: tuple[_Rule, ...] = (
 _PULLED: _Rule = (StepKind.PULL_IMAGE, Scope.EVERY)
 _NETWORK: _Rule = (StepKind.CREATE_NETWORK, Scope.SAME_HOST)
 
-AFTER: dict[StepKind, tuple[_Rule, ...]] = {
+PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.CHECK_HOST: (),
     StepKind.CHECK_DISCOVERY: (),
     StepKind.CHECK_MEMBER: (),
@@ -150,13 +150,13 @@ AFTER: dict[StepKind, tuple[_Rule, ...]] = {
 }
 
 
-def linked(steps: Iterable[Step]) -> Plan:
+def with_dependencies(steps: Iterable[Step]) -> Plan:
     """The same steps, each told which others it needs."""
     plan = tuple(steps)
     return tuple(replace(step, needs=_needs(step, plan)) for step in plan)
 
 
-def in_turn(steps: Iterable[Step], after: Iterable[Step] = ()) -> Plan:
+def in_sequence(steps: Iterable[Step], after: Iterable[Step] = ()) -> Plan:
     """The same steps one after the other, the first of them when all of `after` are
     done. One kind of step may come several times on one member."""
     turns: Counter[str] = Counter()
@@ -180,7 +180,7 @@ def in_phases(phases: Iterable[Iterable[Step]]) -> Plan:
     return tuple(plan)
 
 
-def led(plan: Plan, first: str) -> Plan:
+def with_first_starter(plan: Plan, first: str) -> Plan:
     """The same plan with one member started before the others.
 
     A new member asks the others in turn whether the cluster already exists. It waits
@@ -191,10 +191,10 @@ def led(plan: Plan, first: str) -> Plan:
     lead = next((step for step in starts if step.target == first), None)
     if lead is None:
         return plan
-    return tuple(_led(step, lead, plan) for step in plan)
+    return tuple(_order_start(step, lead, plan) for step in plan)
 
 
-def _led(step: Step, lead: Step, plan: Plan) -> Step:
+def _order_start(step: Step, lead: Step, plan: Plan) -> Step:
     """The first starts while the others are still made, and those wait for it."""
     if step.kind != StepKind.START_MEMBER:
         return step
@@ -211,7 +211,7 @@ def _led(step: Step, lead: Step, plan: Plan) -> Step:
 def _needs(step: Step, plan: Plan) -> tuple[str, ...]:
     return tuple(
         other.key
-        for kind, scope in AFTER[step.kind]
+        for kind, scope in PREREQUISITES[step.kind]
         for other in plan
         if other.kind == kind and _in_scope(step, other, scope)
     )

@@ -3,21 +3,21 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from clusters.core.lost import volume_of
+from clusters.core.lost import find_data_volume
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState
-from clusters.core.plan import Plan, Step, StepKind, on
+from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.discovery import (
-    checking_steps,
+    detach_store_steps,
+    discovery_check_steps,
+    discovery_removal_steps,
+    discovery_setup_steps,
     dns_repair_steps,
-    meeting_removal_steps,
-    meeting_steps,
-    parting_steps,
     proxy_steps,
     registration_steps,
 )
-from clusters.core.plan.joining import image_steps, joining_steps
-from clusters.core.plan.order import in_turn, led, linked
-from clusters.core.plan.snapshots import copy_steps
+from clusters.core.plan.joining import image_steps, promotion_steps
+from clusters.core.plan.order import in_sequence, with_dependencies, with_first_starter
+from clusters.core.plan.snapshots import safety_snapshot_steps
 from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
@@ -26,11 +26,15 @@ from clusters.core.topology import quorum
 
 def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Everything that is missing, in an order that lets members form at once."""
-    plan = linked(_creation(spec, observed))
+    plan = with_dependencies(_create_steps(spec, observed))
     if spec.snapshot:  # it may carry alarms, or exceed the quota
-        plan += in_turn([verify_writes(spec)], after=plan)
+        plan += in_sequence([verify_writes(spec)], after=plan)
     # Members that register do not ask one another whether there is a cluster already.
-    return plan if spec.bootstrap in BY_REGISTRY else led(plan, spec.asked_first.name)
+    return (
+        plan
+        if spec.bootstrap in BY_REGISTRY
+        else with_first_starter(plan, spec.asked_first.name)
+    )
 
 
 def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -39,16 +43,21 @@ def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     The steps follow the definition, not the observation, so an engine that was
     unreachable during planning is cleaned up once it is back.
     """
-    removal = _removal(spec, observed, say("the cluster is being deleted"))
-    snapshot = tuple(copy_steps(spec))
+    removal = _removal_steps(spec, observed, say("the cluster is being deleted"))
+    snapshot = tuple(safety_snapshot_steps(spec))
     # Every step waits for the snapshot, also those that remove old data or a network.
     first = tuple(step.key for step in snapshot)
-    return (*snapshot, *(replace(s, needs=(*first, *s.needs)) for s in linked(removal)))
+    return (
+        *snapshot,
+        *(replace(s, needs=(*first, *s.needs)) for s in with_dependencies(removal)),
+    )
 
 
-def plan_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+def plan_create_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Undo a create that did not succeed: the same steps as a removal."""
-    return linked(_removal(spec, observed, say("the create is being rolled back")))
+    return with_dependencies(
+        _removal_steps(spec, observed, say("the create is being rolled back"))
+    )
 
 
 def plan_repair(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -57,7 +66,7 @@ def plan_repair(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     Once most voters are gone for good no member can serve, so none is awaited: a person
     can have the cluster recovered from those that run.
     """
-    return linked(_repairs(spec, observed))
+    return with_dependencies(_repair_steps(spec, observed))
 
 
 def joining_members(
@@ -70,11 +79,11 @@ def joining_members(
         if member.role == Role.LEARNER
         and not member.waits_to_join
         and (host := observed.hosts.get(member.host)) is not None
-        and runs(spec, member, host)
+        and is_member_running(spec, member, host)
     )
 
 
-def missing_members(
+def restartable_members(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> tuple[MemberSpec, ...]:
     """Members that do not run though their data is there."""
@@ -84,8 +93,8 @@ def missing_members(
         if (host := observed.hosts.get(member.host)) is not None
         and host.facts.usable
         and not member.is_stopped
-        and not runs(spec, member, host)
-        and (volume := volume_of(spec, member, observed)) is not None
+        and not is_member_running(spec, member, host)
+        and (volume := find_data_volume(spec, member, observed)) is not None
         and not volume.read_error
     )
 
@@ -100,19 +109,19 @@ def can_have_quorum(spec: ClusterSpec, observed: ObservedCluster) -> bool:
 def _is_gone(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -> bool:
     """Neither does it run nor has it left any data."""
     host = observed.hosts.get(member.host)
-    if host is None or not host.facts.usable or runs(spec, member, host):
+    if host is None or not host.facts.usable or is_member_running(spec, member, host):
         return False
-    return volume_of(spec, member, observed) is None
+    return find_data_volume(spec, member, observed) is None
 
 
-def _creation(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def _create_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     for host in spec.hosts:
         yield from _host_steps(spec, host, observed)
-    yield from checking_steps(spec)
+    yield from discovery_check_steps(spec)
     if spec.raises_revision:
         cause = say("clients of the deleted cluster may reconnect")
         yield Step(kind=StepKind.PREPARE_RESTORE, target=spec.name, cause=cause)
-    yield from meeting_steps(spec, observed)
+    yield from discovery_setup_steps(spec, observed)
     for member in spec.members:
         yield from _member_steps(spec, member, observed.hosts.get(member.host))
     yield from registration_steps(spec)
@@ -124,7 +133,7 @@ def _creation(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     yield from proxy_steps(spec)
     if spec.capabilities.restarts_members:
         yield from _policy_steps(spec)
-    yield from parting_steps(spec)
+    yield from detach_store_steps(spec)
 
 
 def _all_must_serve(size: int) -> Text:
@@ -167,40 +176,42 @@ def _member_steps(
     if instance is None:
         if spec.snapshot and member.role == Role.VOTER:
             cause = say("holds the snapshot's data")
-            yield on(member, StepKind.RESTORE_DATA, cause)
+            yield member_step(member, StepKind.RESTORE_DATA, cause)
         elif seen is None or spec.volume(member) not in seen.volumes:
-            yield on(member, StepKind.CREATE_VOLUME, say("stores the member's data"))
-        yield on(member, StepKind.CREATE_MEMBER, say("needs to be created"))
+            yield member_step(
+                member, StepKind.CREATE_VOLUME, say("stores the member's data")
+            )
+        yield member_step(member, StepKind.CREATE_MEMBER, say("needs to be created"))
     elif spec.bootstrap in BY_REGISTRY and instance.state == RunState.CREATED:
         # An earlier attempt made it, with a token that is spent.
-        yield on(member, StepKind.CREATE_MEMBER, say("needs the new token"))
+        yield member_step(member, StepKind.CREATE_MEMBER, say("needs the new token"))
     if member.role == Role.PROXY:
         return  # started when the cluster has formed
     if instance is None or instance.state != RunState.RUNNING:
         cause = say("not running") if instance else say("needs to be started")
-        yield on(member, StepKind.START_MEMBER, cause)
+        yield member_step(member, StepKind.START_MEMBER, cause)
 
 
 def _policy_steps(spec: ClusterSpec) -> Iterator[Step]:
     cause = say("restarts automatically once the cluster has formed")
     for member in spec.members:
-        yield on(member, StepKind.SET_RESTART_POLICY, cause)
+        yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
 
 
-def _removal(
+def _removal_steps(
     spec: ClusterSpec, observed: ObservedCluster, cause: Text
 ) -> Iterator[Step]:
     for host in spec.hosts:
         for member in spec.on(host):
-            yield on(member, StepKind.REMOVE_MEMBER, cause)
-            yield on(member, StepKind.REMOVE_VOLUME, cause)
+            yield member_step(member, StepKind.REMOVE_MEMBER, cause)
+            yield member_step(member, StepKind.REMOVE_VOLUME, cause)
         if spec.capabilities.networks and spec.owns_network:
             yield from _network_removal(spec, host, observed.hosts.get(host), cause)
     for old in spec.old_data:
         yield Step(
             kind=StepKind.REMOVE_OLD_DATA, target=old.volume, host=old.host, cause=cause
         )
-    yield from meeting_removal_steps(spec, cause)
+    yield from discovery_removal_steps(spec, cause)
     yield Step(kind=StepKind.FORGET_CLUSTER, target=spec.name, cause=cause)
 
 
@@ -220,20 +231,20 @@ def _network_removal(
     )
 
 
-def _repairs(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def _repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     yield from dns_repair_steps(spec, observed)
-    missing = missing_members(spec, observed)
+    missing = restartable_members(spec, observed)
     is_awaited = can_have_quorum(spec, observed)
     if not spec.capabilities.images:  # a container keeps its image
         for name in dict.fromkeys(member.host for member in missing):
             yield from image_steps(spec, name, observed)
     for member in missing:
-        yield from _back(spec, member, observed, is_awaited=is_awaited)
+        yield from _restart_steps(spec, member, observed, is_awaited=is_awaited)
     for member in joining_members(spec, observed):
-        yield from joining_steps(spec, member)
+        yield from promotion_steps(spec, member)
 
 
-def _back(
+def _restart_steps(
     spec: ClusterSpec,
     member: MemberSpec,
     observed: ObservedCluster,
@@ -242,28 +253,30 @@ def _back(
 ) -> Iterator[Step]:
     if spec.instance(member) not in observed.hosts[member.host].instances:
         cause = say("missing, but its data is intact")
-        yield on(member, StepKind.CREATE_MEMBER, cause)
+        yield member_step(member, StepKind.CREATE_MEMBER, cause)
     cause = say("stopped, but its data is intact")
-    start, wait = how_to_start(member)
-    yield on(member, start, cause)
+    start, wait = get_start_step_kinds(member)
+    yield member_step(member, start, cause)
     if member.role == Role.LEARNER:
-        yield from joining_steps(spec, member)
+        yield from promotion_steps(spec, member)
         return
     if is_awaited:
-        yield on(member, wait, say("the member must serve again"))
+        yield member_step(member, wait, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
-        yield on(member, StepKind.SET_RESTART_POLICY, cause)
+        yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
 
 
-def how_to_start(member: MemberSpec) -> tuple[StepKind, StepKind]:
+def get_start_step_kinds(member: MemberSpec) -> tuple[StepKind, StepKind]:
     """How it starts, and how one waits for it."""
     if member.role == Role.PROXY:
         return StepKind.START_PROXY, StepKind.AWAIT_PROXY
     return StepKind.START_MEMBER, StepKind.AWAIT_MEMBER
 
 
-def runs(spec: ClusterSpec, member: MemberSpec, host: ObservedHost) -> bool:
+def is_member_running(
+    spec: ClusterSpec, member: MemberSpec, host: ObservedHost
+) -> bool:
     instance = host.instances.get(spec.instance(member))
     return instance is not None and instance.state in {
         RunState.RUNNING,

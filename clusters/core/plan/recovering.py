@@ -10,16 +10,16 @@ from typing import Any
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
-from clusters.core.plan.restoring import restore_phases, restored, set_aside
-from clusters.core.snapshots import OWN
+from clusters.core.plan.restoring import collect_old_data, restore_phases, with_restore
+from clusters.core.snapshots import OWN_SNAPSHOT
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
 # Of a member, what is another one when its host is.
-PLACE = ("host", "client_port", "peer_port", "address")
+LOCATION_FIELDS = ("host", "client_port", "peer_port", "address")
 
 
-def recovered(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """The same with what the surviving members have, which is yet to be copied; with a
     snapshot where nobody has survived.
 
@@ -29,9 +29,9 @@ def recovered(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     members = (replace(m, **places.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)
-    then = restored(moved, {"snapshot": OWN, **request})
+    then = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request})
     # The hosts that are away are asked once more before their data is given up.
-    return replace(then, old_data=set_aside(spec, then))
+    return replace(then, old_data=collect_old_data(spec, then))
 
 
 def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

@@ -8,24 +8,26 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.option_changes import QUOTA, rounds
-from clusters.core.plan import Plan, Step, StepKind, on
+from clusters.core.option_changes import QUOTA, plan_option_rounds
+from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.joining import image_steps
-from clusters.core.plan.membership import about
-from clusters.core.plan.order import in_turn
-from clusters.core.plan.planner import how_to_start
+from clusters.core.plan.membership import with_target_members
+from clusters.core.plan.order import in_sequence
+from clusters.core.plan.planner import get_start_step_kinds
 from clusters.core.plan.turns import Turn
 from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 
 
-def configured(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+def with_new_settings(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """The definition with the options of the first round, and other containers."""
-    all_rounds = rounds(spec.options, request.get("options_then", spec.options))
+    all_rounds = plan_option_rounds(
+        spec.options, request.get("options_then", spec.options)
+    )
     then = replace(spec, **request.get("container_then", {}))
     return replace(
-        about(then, request),
+        with_target_members(then, request),
         options=all_rounds[0],
         rounds=all_rounds,
         has_new_image=then.image != spec.image,
@@ -41,10 +43,10 @@ def plan_configure(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     )
     images = (s for host in spec.hosts for s in image_steps(spec, host, observed))
     verify = [verify_writes(spec)] if spec.has_new_quota else []
-    return in_turn((check, *images, *_rounds(spec, observed), *verify))
+    return in_sequence((check, *images, *_round_steps(spec, observed), *verify))
 
 
-def as_before(
+def recreate_rollback_target(
     now: ClusterSpec, _planned: ClusterSpec, stopped: Collection[str]
 ) -> ClusterSpec:
     """The definition as it still is, for the members that are different by now.
@@ -52,30 +54,34 @@ def as_before(
     return replace(now, named=tuple(stopped))
 
 
-def one_as_before(now: ClusterSpec, planned: ClusterSpec, turn: Turn) -> ClusterSpec:
+def turn_rollback_target(
+    now: ClusterSpec, planned: ClusterSpec, turn: Turn
+) -> ClusterSpec:
     """The definition as it was for one member before this turn of it."""
     options = planned.rounds[turn.number - 2] if turn.number > 1 else now.options
     return replace(now, options=options, named=(turn.member,))
 
 
-def plan_as_before(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    return in_turn(steps_as_before(spec, observed))
+def plan_recreate_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    return in_sequence(recreate_rollback_steps(spec, observed))
 
 
-def steps_as_before(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def recreate_rollback_steps(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> Iterator[Step]:
     cause = say("rolling back the change")
     for host in dict.fromkeys(member.host for member in spec.about):
         yield from image_steps(spec, host, observed)
     for member in spec.about:
-        yield from renewing_steps(spec, member, observed, cause)
+        yield from recreate_steps(spec, member, observed, cause)
 
 
-def _rounds(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def _round_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     cause = say("applying the new settings")
     for number in range(len(spec.rounds)):
         for member in spec.about:
             seen = observed if number == 0 else None
-            yield from renewing_steps(spec, member, seen, cause)
+            yield from recreate_steps(spec, member, seen, cause)
         yield Step(
             kind=StepKind.COMMIT_OPTIONS,
             target=spec.name,
@@ -83,31 +89,35 @@ def _rounds(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
         )
 
 
-def renewing_steps(
+def recreate_steps(
     spec: ClusterSpec,
     member: MemberSpec,
     observed: ObservedCluster | None,
     cause: Text,
 ) -> Iterator[Step]:
     """Without `observed` the member is there: an earlier step has made it."""
-    if observed is None or _is_there(spec, member, observed):
+    if observed is None or _has_instance(spec, member, observed):
         if member.role == Role.VOTER and not member.is_stopped:
-            yield on(member, StepKind.HAND_OVER, say("shortens the pause in writes"))
-        yield on(member, StepKind.STOP_MEMBER, cause)
-        yield on(
+            yield member_step(
+                member, StepKind.HAND_OVER, say("shortens the pause in writes")
+            )
+        yield member_step(member, StepKind.STOP_MEMBER, cause)
+        yield member_step(
             member, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")
         )
-    yield on(member, StepKind.CREATE_MEMBER, cause)
+    yield member_step(member, StepKind.CREATE_MEMBER, cause)
     if member.is_stopped:
         return
-    start, wait = how_to_start(member)
-    yield on(member, start, cause)
-    yield on(member, wait, say("the member must serve again"))
+    start, wait = get_start_step_kinds(member)
+    yield member_step(member, start, cause)
+    yield member_step(member, wait, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
-        yield on(member, StepKind.SET_RESTART_POLICY, cause)
+        yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
 
 
-def _is_there(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -> bool:
+def _has_instance(
+    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
+) -> bool:
     host = observed.hosts.get(member.host)
     return host is not None and spec.instance(member) in host.instances

@@ -11,10 +11,10 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan, Step, StepKind, on
+from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.definition import with_member
-from clusters.core.plan.joining import entering_steps, image_steps
-from clusters.core.plan.order import in_turn
+from clusters.core.plan.joining import image_steps, join_steps
+from clusters.core.plan.order import in_sequence
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 from clusters.core.text import say
 
@@ -44,11 +44,11 @@ def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSp
 
 def plan_replace(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """One step after the other: each but the first relies on the one before."""
-    return in_turn(
+    return in_sequence(
         step
         for member in spec.members
         if member.role == Role.LEARNER and member.counts
-        for step in _checked(spec, member, observed)
+        for step in _checked_replacement_steps(spec, member, observed)
     )
 
 
@@ -60,11 +60,11 @@ def next_volume(name: str) -> str:
     return f"{numbered[1]}-{int(numbered[2]) + 1}"
 
 
-def _checked(
+def _checked_replacement_steps(
     spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> Iterator[Step]:
     cause = say("the other members must keep a quorum")
-    yield on(member, StepKind.CHECK_MEMBER, cause)
+    yield member_step(member, StepKind.CHECK_MEMBER, cause)
     yield from replacement_steps(spec, member, observed)
 
 
@@ -74,7 +74,9 @@ def replacement_steps(
     """The old one leaves, whatever is left of it, and the new one enters."""
     yield from image_steps(spec, member.host, observed)
     if member.waits_to_join:
-        yield on(member, StepKind.REMOVE_MEMBER, say("a new member replaces it"))
+        yield member_step(
+            member, StepKind.REMOVE_MEMBER, say("a new member replaces it")
+        )
         cause = say("etcd adds a member only after the old one has left")
-        yield on(member, StepKind.LEAVE_CLUSTER, cause)
-    yield from entering_steps(spec, member)
+        yield member_step(member, StepKind.LEAVE_CLUSTER, cause)
+    yield from join_steps(spec, member)

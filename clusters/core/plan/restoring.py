@@ -7,19 +7,19 @@ from typing import Any
 from clusters.core.labels import spec_hash
 from clusters.core.names import volume_name
 from clusters.core.observed import ObservedCluster
-from clusters.core.plan import Plan, Step, StepKind, on
-from clusters.core.plan.definition import sized
+from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan.definition import with_computed_size
 from clusters.core.plan.joining import image_steps
-from clusters.core.plan.order import in_phases, in_turn
+from clusters.core.plan.order import in_phases, in_sequence
 from clusters.core.plan.writes import verify_writes
-from clusters.core.snapshots import OWN
+from clusters.core.snapshots import OWN_SNAPSHOT
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 from clusters.core.text import Text, say
 
 # As long as one can still go back to what the cluster had before a restore.
-DAYS_KEPT = 7
+PRE_RESTORE_DATA_DAYS = 7
 # In place of a snapshot's key: the volumes that the previous restore kept without one.
-EARLIER = "earlier"
+PRE_RESTORE_DATA = "earlier"
 
 
 def with_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
@@ -32,7 +32,7 @@ def with_revision_choice(spec: ClusterSpec, request: Mapping[str, Any]) -> Clust
     return replace(spec, raises_revision=request.get("raise_revision", False))
 
 
-def plan_proof(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+def plan_verification(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """On a host that answers, if any does."""
     usable = (name for name, host in observed.hosts.items() if host.facts.usable)
     step = Step(
@@ -41,10 +41,10 @@ def plan_proof(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         host=next(usable, spec.hosts[0]),
         cause=say("verifying that the snapshot can be restored"),
     )
-    return in_turn([step])
+    return in_sequence([step])
 
 
-def restored(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """The definition with new data in new volumes.
 
     All identities are new, so that no old member can join by mistake. An undo that an
@@ -53,9 +53,9 @@ def restored(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     mark = request.get("mark") or spec_hash({"token": spec.token})[:6]
     members = (_with_volume(spec, member, mark) for member in spec.members)
     return replace(
-        sized(replace(spec, members=tuple(members))),
+        with_computed_size(replace(spec, members=tuple(members))),
         token=f"{spec.name}-{mark}",
-        snapshot=request.get("snapshot", EARLIER),
+        snapshot=request.get("snapshot", PRE_RESTORE_DATA),
         raises_revision=request.get("raise_revision", True),
         saves_earlier=bool(request.get("earlier")),
     )
@@ -75,7 +75,7 @@ def _with_volume(spec: ClusterSpec, member: MemberSpec, mark: str) -> MemberSpec
     )
 
 
-def set_aside(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, ...]:
+def collect_old_data(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, ...]:
     """All old data once members work with other volumes."""
     used = {after.volume(member) for member in after.voters}
     left = (
@@ -83,7 +83,7 @@ def set_aside(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, ...]:
             member=member.name,
             host=member.host,
             volume=before.volume(member),
-            days=DAYS_KEPT,
+            days=PRE_RESTORE_DATA_DAYS,
         )
         for member in before.peers
         if not member.waits_to_join
@@ -102,17 +102,21 @@ def restore_phases(
     made from their data."""
     yield [step for host in spec.hosts for step in image_steps(spec, host, observed)]
     cause = say("everything is checked before the first change")
-    yield [_on_cluster(spec, StepKind.PREPARE_RESTORE, cause)]
+    yield [_cluster_step(spec, StepKind.PREPARE_RESTORE, cause)]
     if spec.saves_earlier:
         cause = say("the previous restore kept volumes, but no snapshot")
-        yield [_on_cluster(spec, StepKind.SAVE_PREVIOUS_DATA, cause)]
-    yield from _networks(spec, observed)
+        yield [_cluster_step(spec, StepKind.SAVE_PREVIOUS_DATA, cause)]
+    yield from _network_phases(spec, observed)
     cause = say("holds the snapshot's data")
-    restores = [on(member, StepKind.RESTORE_DATA, cause) for member in spec.voters]
+    restores = [
+        member_step(member, StepKind.RESTORE_DATA, cause) for member in spec.voters
+    ]
     saving = _stop_and_save(spec, observed)
-    yield from (*saving, restores) if spec.snapshot == OWN else (restores, *saving)
+    yield from (
+        (*saving, restores) if spec.snapshot == OWN_SNAPSHOT else (restores, *saving)
+    )
     yield from start_phases(spec.voters)
-    yield [_on_cluster(spec, StepKind.AWAIT_HEALTH, say("all members must serve"))]
+    yield [_cluster_step(spec, StepKind.AWAIT_HEALTH, say("all members must serve"))]
     yield [commit_step(spec)]
     yield restart_policy_steps(spec, spec.voters)
     yield [verify_writes(spec)]
@@ -122,41 +126,48 @@ def _stop_and_save(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> Iterator[list[Step]]:
     cause = say("a running member may have data that no volume has")
-    yield [_on_cluster(spec, StepKind.SAVE_RUNNING_DATA, cause)]
+    yield [_cluster_step(spec, StepKind.SAVE_RUNNING_DATA, cause)]
     # Killed all at once: their WALs are synced, and a graceful shutdown would wait for
     # a new leader and for open watches.
     cause = say("writes must stop before the data is saved")
-    yield [on(m, StepKind.REMOVE_MEMBER, cause) for m in those_there(spec, observed)]
+    yield [
+        member_step(m, StepKind.REMOVE_MEMBER, cause)
+        for m in members_with_instance(spec, observed)
+    ]
     cause = say("the most up-to-date member has all surviving writes")
-    yield [_on_cluster(spec, StepKind.TAKE_OFFLINE_SNAPSHOT, cause)]
+    yield [_cluster_step(spec, StepKind.TAKE_OFFLINE_SNAPSHOT, cause)]
 
 
 def commit_step(spec: ClusterSpec) -> Step:
     """Store the definition with the restored volumes."""
-    cause = say("the old data is kept for {days} days", days=DAYS_KEPT)
-    return _on_cluster(spec, StepKind.COMMIT_DATA, cause)
+    cause = say("the old data is kept for {days} days", days=PRE_RESTORE_DATA_DAYS)
+    return _cluster_step(spec, StepKind.COMMIT_DATA, cause)
 
 
-def _on_cluster(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
+def _cluster_step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
     return Step(kind=kind, target=spec.name, cause=cause)
 
 
-def _networks(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[list[Step]]:
+def _network_phases(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> Iterator[list[Step]]:
     """The members' own network, on an engine that has none yet."""
     if not (spec.capabilities.networks and spec.owns_network):
         return
     lacking = [n for n in spec.hosts if observed.hosts[n].network is None]
-    yield [_on_network(spec, n, StepKind.CREATE_NETWORK) for n in lacking]
+    yield [_network_step(spec, n, StepKind.CREATE_NETWORK) for n in lacking]
     inside = [name for name in lacking if observed.hosts[name].panel_inside]
-    yield [_on_network(spec, n, StepKind.JOIN_NETWORK) for n in inside]
+    yield [_network_step(spec, n, StepKind.JOIN_NETWORK) for n in inside]
 
 
-def _on_network(spec: ClusterSpec, host: str, kind: StepKind) -> Step:
+def _network_step(spec: ClusterSpec, host: str, kind: StepKind) -> Step:
     cause = say("members reach one another by name")
     return Step(kind=kind, target=spec.network_name, host=host, cause=cause)
 
 
-def those_there(spec: ClusterSpec, observed: ObservedCluster) -> list[MemberSpec]:
+def members_with_instance(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> list[MemberSpec]:
     """Members that run, or have run, on their host."""
     return [
         member
@@ -169,9 +180,13 @@ def those_there(spec: ClusterSpec, observed: ObservedCluster) -> list[MemberSpec
 def start_phases(members: Collection[MemberSpec]) -> Iterator[list[Step]]:
     """Create members on existing volumes; start those that no user has stopped."""
     cause = say("needs to be created")
-    yield [on(member, StepKind.CREATE_MEMBER, cause) for member in members]
+    yield [member_step(member, StepKind.CREATE_MEMBER, cause) for member in members]
     cause = say("needs to be started")
-    yield [on(m, StepKind.START_MEMBER, cause) for m in members if not m.is_stopped]
+    yield [
+        member_step(m, StepKind.START_MEMBER, cause)
+        for m in members
+        if not m.is_stopped
+    ]
 
 
 def restart_policy_steps(
@@ -179,4 +194,6 @@ def restart_policy_steps(
 ) -> list[Step]:
     cause = say("restarts automatically once the cluster serves")
     restarted = members if spec.capabilities.restarts_members else ()
-    return [on(member, StepKind.SET_RESTART_POLICY, cause) for member in restarted]
+    return [
+        member_step(member, StepKind.SET_RESTART_POLICY, cause) for member in restarted
+    ]

@@ -6,22 +6,24 @@ from typing import Any
 
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
-from clusters.core.plan.order import in_turn
-from clusters.core.spec import ClusterSpec, CopyFirst
+from clusters.core.plan.order import in_sequence
+from clusters.core.spec import ClusterSpec, SafetySnapshot
 from clusters.core.text import say
 
 
 def plan_snapshot(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
     cause = say("backing up the cluster's data")
-    return in_turn([Step(kind=StepKind.TAKE_SNAPSHOT, target=spec.name, cause=cause)])
+    return in_sequence(
+        [Step(kind=StepKind.TAKE_SNAPSHOT, target=spec.name, cause=cause)]
+    )
 
 
-def with_copy_first(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+def with_safety_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """The definition, and whether a snapshot comes first."""
-    return replace(spec, copies_first=request.get("copies_first", CopyFirst.NO))
+    return replace(spec, copies_first=request.get("copies_first", SafetySnapshot.NO))
 
 
-def copy_steps(spec: ClusterSpec) -> Iterator[Step]:
+def safety_snapshot_steps(spec: ClusterSpec) -> Iterator[Step]:
     """What comes before the first change."""
     if spec.copies_first:
         cause = say("needed for rollback")

@@ -24,7 +24,7 @@ class Turn:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Course:
+class RolloutProgress:
     """How far a plan is whose steps go one after the other."""
 
     turns: tuple[Turn, ...] = field(default=())
@@ -65,7 +65,9 @@ class Course:
         return self.members - left
 
 
-def turns_of(plan: Sequence[Step], members: Collection[str]) -> tuple[Turn, ...]:
+def split_into_turns(
+    plan: Sequence[Step], members: Collection[str]
+) -> tuple[Turn, ...]:
     """The turns of `members`; other steps, such as a download, are nobody's turn."""
     found: list[Turn] = []
     numbered = enumerate(plan)

@@ -11,25 +11,33 @@ from typing import Any
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.joining import image_steps
-from clusters.core.plan.membership import about
-from clusters.core.plan.order import in_turn
-from clusters.core.plan.renewing import renewing_steps, steps_as_before
-from clusters.core.plan.snapshots import copy_steps, with_copy_first
+from clusters.core.plan.membership import with_target_members
+from clusters.core.plan.order import in_sequence
+from clusters.core.plan.renewing import recreate_rollback_steps, recreate_steps
+from clusters.core.plan.snapshots import safety_snapshot_steps, with_safety_snapshot
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.core.upgrades import with_version
 
 
-def upgraded(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+def with_requested_version(
+    spec: ClusterSpec, request: Mapping[str, Any]
+) -> ClusterSpec:
     """The definition with the release that was asked for."""
     version = request.get("version_then", spec.version)
     then = with_version(spec, version, request.get("image_then", ""))
-    then = with_copy_first(about(then, request), request)
+    then = with_safety_snapshot(with_target_members(then, request), request)
     return replace(then, former_version=spec.version)
 
 
 def plan_upgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    return in_turn((*_before(spec, observed), *_members(spec, observed), _kept(spec)))
+    return in_sequence(
+        (
+            *_preparation_steps(spec, observed),
+            *_member_steps(spec, observed),
+            _commit_step(spec),
+        )
+    )
 
 
 def plan_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -39,21 +47,23 @@ def plan_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         target=spec.name,
         cause=say("an older version must be able to read the data"),
     )
-    members = _members(spec, observed)
-    return in_turn((*_before(spec, observed), prepare, *members, _kept(spec)))
+    members = _member_steps(spec, observed)
+    return in_sequence(
+        (*_preparation_steps(spec, observed), prepare, *members, _commit_step(spec))
+    )
 
 
-def plan_no_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+def plan_downgrade_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """The members with the newer release again, and nobody waits for the older one."""
-    return in_turn((*steps_as_before(spec, observed), _kept(spec)))
+    return in_sequence((*recreate_rollback_steps(spec, observed), _commit_step(spec)))
 
 
-def plan_no_return(spec: ClusterSpec) -> Plan:
+def plan_commit_version(spec: ClusterSpec) -> Plan:
     """All that is left when etcd takes no older release any more."""
-    return in_turn((_kept(spec),))
+    return in_sequence((_commit_step(spec),))
 
 
-def _before(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def _preparation_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     """What can fail without a trace."""
     yield Step(
         kind=StepKind.CHECK_CHANGE,
@@ -62,16 +72,16 @@ def _before(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     )
     for host in spec.hosts:
         yield from image_steps(spec, host, observed)
-    yield from copy_steps(spec)
+    yield from safety_snapshot_steps(spec)
 
 
-def _members(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+def _member_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
     cause = say("switching to etcd {version}", version=spec.version)
     for member in spec.about:
-        yield from renewing_steps(spec, member, observed, cause)
+        yield from recreate_steps(spec, member, observed, cause)
 
 
-def _kept(spec: ClusterSpec) -> Step:
+def _commit_step(spec: ClusterSpec) -> Step:
     return Step(
         kind=StepKind.COMMIT_VERSION,
         target=spec.name,

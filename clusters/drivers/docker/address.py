@@ -12,10 +12,15 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from clusters.core import engine_address
-from clusters.core.engine_address import UNIX, engine_url, is_of_this_machine
+from clusters.core.engine_address import UNIX, engine_url, is_local_url
 from clusters.core.text import Value, say
 from clusters.drivers.docker import tls
-from clusters.drivers.docker.contexts import Context, chosen_context, config_dir, home
+from clusters.drivers.docker.contexts import (
+    Context,
+    config_dir,
+    get_current_context,
+    get_home_dir,
+)
 
 DEFAULT_SOCKET = Path(engine_address.DEFAULT_SOCKET)
 
@@ -56,34 +61,34 @@ def find_engine(
     """Decide which engine is meant; whether it answers is not asked."""
     host = (address or environ.get("DOCKER_HOST", "")).strip()
     if not host:
-        context = chosen_context(environ)
+        context = get_current_context(environ)
         if context is None:
             return EngineAddress(url=f"{UNIX}{_default_socket(environ)}")
-        return _read(context.host, context.certificates, context)
+        return _build_address(context.host, context.certificates, context)
     named = environ.get("DOCKER_CERT_PATH")
     if certificates is None and named:
         certificates = Path(named)
     has_tls = environ.get("DOCKER_TLS_VERIFY") or environ.get("DOCKER_TLS")
     if certificates is None and has_tls:
         certificates = config_dir(environ)
-    return _read(host, certificates)
+    return _build_address(host, certificates)
 
 
 def _default_socket(environ: Mapping[str, str]) -> Path:
-    there = [path for path in _sockets(environ) if os.access(path, os.F_OK)]
+    there = [path for path in _candidate_sockets(environ) if os.access(path, os.F_OK)]
     usable = [path for path in there if os.access(path, os.R_OK | os.W_OK)]
     return next(iter(usable or there), DEFAULT_SOCKET)
 
 
-def _sockets(environ: Mapping[str, str]) -> Iterator[Path]:
+def _candidate_sockets(environ: Mapping[str, str]) -> Iterator[Path]:
     yield DEFAULT_SOCKET
     if runtime := environ.get("XDG_RUNTIME_DIR"):
         yield Path(runtime) / "docker.sock"
-    yield home(environ) / ".docker/run/docker.sock"
-    yield home(environ) / ".docker/desktop/docker.sock"
+    yield get_home_dir(environ) / ".docker/run/docker.sock"
+    yield get_home_dir(environ) / ".docker/desktop/docker.sock"
 
 
-def _read(
+def _build_address(
     host: str, certificates: Path | None, context: Context | None = None
 ) -> EngineAddress:
     url = engine_url(host)
@@ -91,7 +96,7 @@ def _read(
     if not url.startswith("tcp:"):
         return EngineAddress(url=url, context=name)
     engine = EngineAddress(url=url, certificates=certificates, context=name)
-    tls.check(
-        engine.display_url, certificates, context, is_near=is_of_this_machine(url)
+    tls.validate_certificates(
+        engine.display_url, certificates, context, is_near=is_local_url(url)
     )
     return engine

@@ -7,52 +7,52 @@ import docker.errors
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.drivers.docker.address import EngineAddress
-from clusters.drivers.docker.refusals import words_of
-from clusters.drivers.docker.unreachable import not_an_engine
+from clusters.drivers.docker.refusals import get_error_message
+from clusters.drivers.docker.unreachable import not_an_engine_error
 
 # The oldest and the newest version that the driver was tested with.
-OLDEST_API = "1.41"
-NEWEST_API = "1.56"
+MIN_API_VERSION = "1.41"
+MAX_API_VERSION = "1.56"
 
 
-def agree(version: Any, engine: EngineAddress) -> str:
+def negotiate_version(version: Any, engine: EngineAddress) -> str:
     """The newest version of the API that both sides know."""
     if not isinstance(version, dict) or not version.get("ApiVersion"):
-        raise not_an_engine(engine)
+        raise not_an_engine_error(engine)
     theirs = str(version["ApiVersion"])
-    if _numbers(theirs) < _numbers(OLDEST_API):
+    if _parse_version(theirs) < _parse_version(MIN_API_VERSION):
         raise BackendError(
             say(
                 "Docker Engine {version} is too old: it supports API {api}, but the "
                 "panel needs {oldest}.",
                 version=str(version.get("Version", "?")),
                 api=theirs,
-                oldest=OLDEST_API,
+                oldest=MIN_API_VERSION,
             ),
             code="docker_too_old",
             advice=say("Install Docker Engine 20.10 or newer."),
         )
-    oldest = str(version.get("MinAPIVersion") or OLDEST_API)
-    if _numbers(oldest) > _numbers(NEWEST_API):
+    oldest = str(version.get("MinAPIVersion") or MIN_API_VERSION)
+    if _parse_version(oldest) > _parse_version(MAX_API_VERSION):
         raise BackendError(
             say(
                 "Docker Engine {version} is too new: it needs API {oldest} or newer, "
                 "but the panel supports {newest}.",
                 version=str(version.get("Version", "?")),
                 oldest=oldest,
-                newest=NEWEST_API,
+                newest=MAX_API_VERSION,
             ),
             code="docker_too_new",
             advice=say("Upgrade the panel."),
         )
-    return min(theirs, NEWEST_API, key=_numbers)
+    return min(theirs, MAX_API_VERSION, key=_parse_version)
 
 
-def _numbers(version: str) -> tuple[int, ...]:
+def _parse_version(version: str) -> tuple[int, ...]:
     return tuple(int(number) for number in version.split("."))
 
 
-def speaks_otherwise(error: docker.errors.APIError) -> bool:
+def is_version_mismatch(error: docker.errors.APIError) -> bool:
     """Whether the engine was upgraded or replaced, and refuses the version of the API
     that was agreed on."""
-    return "client version" in words_of(error)
+    return "client version" in get_error_message(error)

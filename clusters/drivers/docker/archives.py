@@ -8,51 +8,53 @@ from typing import IO
 
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
-from clusters.drivers.base import Progress, Stop
-from clusters.drivers.restoring import cut_off
+from clusters.drivers.base import ProgressCallback, StopCheck
+from clusters.drivers.restoring import restore_stopped_error
 
 # Below the data of a member, which is all that it has of its own.
-FOLDER = "discovery"
+FILES_FOLDER = "discovery"
 
-_PIECE = 1024**2
-_FOR_ALL = (0o755, 0o644)
-_FOR_ONE = (0o700, 0o600)
+_CHUNK_SIZE = 1024**2
+_PUBLIC_MODES = (0o755, 0o644)
+_PRIVATE_MODES = (0o700, 0o600)
 
 
-def folders(paths: Iterable[str]) -> tuple[str, ...]:
+def get_top_folders(paths: Iterable[str]) -> tuple[str, ...]:
     """The folders that must take files; none is below another."""
-    parents = sorted({_path(path).parent for path in paths})
+    parents = sorted({_parse_path(path).parent for path in paths})
     tops = [
         p for p in parents if not any(p.is_relative_to(q) and p != q for q in parents)
     ]
     return tuple(map(str, tops))
 
 
-def by_folder(files: Mapping[str, str]) -> dict[str, bytes]:
+def pack_by_folder(files: Mapping[str, str]) -> dict[str, bytes]:
     """An archive for each of the folders, whose files everyone may read."""
     return {
-        top: _archive(
+        top: _pack(
             {
-                str(_path(path).relative_to(top)): content
+                str(_parse_path(path).relative_to(top)): content
                 for path, content in files.items()
-                if _path(path).is_relative_to(top)
+                if _parse_path(path).is_relative_to(top)
             },
-            _FOR_ALL,
+            _PUBLIC_MODES,
         )
-        for top in folders(files)
+        for top in get_top_folders(files)
     }
 
 
-def private(files: Mapping[str, str]) -> bytes:
+def pack_private(files: Mapping[str, str]) -> bytes:
     """An archive of one folder, which nobody but its owner may enter."""
     for name in files:
         if len(PurePosixPath(name).parts) != 1 or name in {"..", "/"}:
-            raise _not_a_file(name)
-    named = {f"{FOLDER}/{name}": content for name, content in files.items()}
-    return _archive(named, _FOR_ONE)
+            raise _invalid_name_error(name)
+    named = {f"{FILES_FOLDER}/{name}": content for name, content in files.items()}
+    return _pack(named, _PRIVATE_MODES)
 
 
-def streamed(name: str, file: Path, progress: Progress, stop: Stop) -> Iterator[bytes]:
+def pack_stream(
+    name: str, file: Path, progress: ProgressCallback, stop: StopCheck
+) -> Iterator[bytes]:
     """An archive of one file of this machine, which is never whole in memory."""
     entry = tarfile.TarInfo(name)
     total = entry.size = file.stat().st_size
@@ -60,9 +62,9 @@ def streamed(name: str, file: Path, progress: Progress, stop: Stop) -> Iterator[
     yield entry.tobuf()
     current = 0
     with file.open("rb") as opened:
-        while piece := opened.read(_PIECE):
+        while piece := opened.read(_CHUNK_SIZE):
             if stop():
-                raise cut_off()
+                raise restore_stopped_error()
             yield piece
             current += len(piece)
             progress({"current": current, "total": total, "unit": "bytes"})
@@ -70,23 +72,25 @@ def streamed(name: str, file: Path, progress: Progress, stop: Stop) -> Iterator[
     yield bytes(-current % tarfile.BLOCKSIZE + 2 * tarfile.BLOCKSIZE)
 
 
-def content(packed: Iterable[bytes]) -> Iterator[bytes]:
+def unpack_single_file(packed: Iterable[bytes]) -> Iterator[bytes]:
     """That of the one file in an archive, which is never whole in memory."""
-    for _, file in entries(packed):
-        while file is not None and (piece := file.read(_PIECE)):
+    for _, file in iter_entries(packed):
+        while file is not None and (piece := file.read(_CHUNK_SIZE)):
             yield piece
 
 
-def entries(
+def iter_entries(
     packed: Iterable[bytes],
 ) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
     """Each entry of an archive; a file can be read until the next one is requested."""
-    with tarfile.open(fileobj=_Stream(packed), mode="r|", bufsize=_PIECE) as archive:
+    with tarfile.open(
+        fileobj=_ChunkReader(packed), mode="r|", bufsize=_CHUNK_SIZE
+    ) as archive:
         for entry in archive:
             yield entry, archive.extractfile(entry) if entry.isfile() else None
 
 
-class _Stream(io.RawIOBase):
+class _ChunkReader(io.RawIOBase):
     """Pieces as something that is read."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
@@ -104,7 +108,7 @@ class _Stream(io.RawIOBase):
         return read
 
 
-def _archive(files: Mapping[str, str], modes: tuple[int, int]) -> bytes:
+def _pack(files: Mapping[str, str], modes: tuple[int, int]) -> bytes:
     for_folders, for_files = modes
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
@@ -121,19 +125,23 @@ def _archive(files: Mapping[str, str], modes: tuple[int, int]) -> bytes:
     return packed.getvalue()
 
 
-def _path(path: str) -> PurePosixPath:
+def _parse_path(path: str) -> PurePosixPath:
     """An absolute one, in a folder that can be a volume."""
     parsed = PurePosixPath(path)
-    if not parsed.is_absolute() or ".." in parsed.parts or len(parsed.parts) <= _LEAST:
-        raise _not_a_file(path)
+    if (
+        not parsed.is_absolute()
+        or ".." in parsed.parts
+        or len(parsed.parts) <= _ROOT_FILE_PARTS
+    ):
+        raise _invalid_name_error(path)
     return parsed
 
 
 # The root, a folder, a file: the root itself cannot be a volume.
-_LEAST = 2
+_ROOT_FILE_PARTS = 2
 
 
-def _not_a_file(path: str) -> BackendError:
+def _invalid_name_error(path: str) -> BackendError:
     return BackendError(
         say("“{path}” is not a valid file name.", path=quote(path, 80)),
         code="name_invalid",

@@ -17,9 +17,9 @@ from clusters.drivers.docker.address import EngineAddress
 from clusters.drivers.docker.transport import UnixAdapter
 
 CONNECT_SECONDS = 3
-KNOCK_SECONDS = 3
+PING_SECONDS = 3
 # More than the worker has threads, so that no connection is thrown away.
-_POOL = 16
+_POOL_SIZE = 16
 # The folder of a volume was deleted, but the engine still lists the volume.
 _NO_SOURCE = re.compile(r"mount source .*no such file or directory", re.DOTALL)
 
@@ -34,12 +34,12 @@ class Client(docker.APIClient):
             base_url="unix://" if engine.socket else engine.url,
             version=api,
             timeout=round(answer_seconds) or 1,
-            tls=tls.configuration(folder) if folder else False,
-            max_pool_size=_POOL,
+            tls=tls.build_tls_config(folder) if folder else False,
+            max_pool_size=_POOL_SIZE,
         )
         if engine.socket is not None:
             path = f"http+unix://{engine.socket}"
-            adapter = UnixAdapter(path, CONNECT_SECONDS, max_pool_size=_POOL)
+            adapter = UnixAdapter(path, CONNECT_SECONDS, max_pool_size=_POOL_SIZE)
             self.mount("http+docker://", adapter)
         # A proxy or a bundle of certificates that the environment names for the web
         # (REQUESTS_CA_BUNDLE) would replace what was configured for the engine.
@@ -53,7 +53,7 @@ class Client(docker.APIClient):
 
     def check_alive(self) -> None:
         """Ask for a sign of life, with little patience."""
-        self.get(f"{self.base_url}/_ping", timeout=(CONNECT_SECONDS, KNOCK_SECONDS))
+        self.get(f"{self.base_url}/_ping", timeout=(CONNECT_SECONDS, PING_SECONDS))
 
     def begin_pull(self, name: str, tag: str, silence: float) -> requests.Response:
         """As the SDK's `pull`, which would wait for ever for a stalled registry."""
@@ -75,7 +75,7 @@ class Client(docker.APIClient):
         answer = self.post(
             f"{self.base_url}/v{self.api_version}/containers/{container}/stop",
             params={"t": seconds},
-            timeout=(CONNECT_SECONDS, seconds + KNOCK_SECONDS),
+            timeout=(CONNECT_SECONDS, seconds + PING_SECONDS),
         )
         if not answer.ok and answer.status_code != requests.codes.not_modified:
             docker.errors.create_api_error_from_http_exception(
@@ -94,7 +94,7 @@ class Client(docker.APIClient):
         answer = self.post(
             f"{self.base_url}/v{self.api_version}/exec/{made['Id']}/start",
             json={"Detach": False, "Tty": True},
-            timeout=(CONNECT_SECONDS, seconds + KNOCK_SECONDS),
+            timeout=(CONNECT_SECONDS, seconds + PING_SECONDS),
         )
         if not answer.ok:
             docker.errors.create_api_error_from_http_exception(
@@ -129,7 +129,7 @@ class Client(docker.APIClient):
             stream=True,
         )
         with answer:
-            return _start_of_file(answer.raw, size) if answer.ok else b""
+            return _read_file_head(answer.raw, size) if answer.ok else b""
 
     def registry_has(self, reference: str) -> bool | None:
         """Whether the registry has the image; None when it did not say."""
@@ -158,7 +158,7 @@ class Client(docker.APIClient):
         return {"X-Registry-Auth": header.decode()} if header else {}
 
 
-def _start_of_file(packed: Any, size: int) -> bytes:
+def _read_file_head(packed: Any, size: int) -> bytes:
     """Of an archive of one file, of which no more is read than is needed."""
     with suppress(tarfile.TarError), tarfile.open(fileobj=packed, mode="r|") as archive:
         entry = archive.next()

@@ -4,12 +4,14 @@ from collections.abc import Mapping
 from typing import Any
 
 from clusters.core.container import DATA_DIR
-from clusters.core.container_settings import is_reserved, tidy_memory
+from clusters.core.container_settings import is_reserved, normalize_memory
 from clusters.core.instance_config import InstanceConfig
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 
 
-def config_of(container: Mapping[str, Any], image: Mapping[str, Any]) -> InstanceConfig:
+def parse_instance_config(
+    container: Mapping[str, Any], image: Mapping[str, Any]
+) -> InstanceConfig:
     """From the engine's inspection of the container and of its image."""
     host = container["HostConfig"]
     client = host["PortBindings"][f"{CLIENT_PORT}/tcp"][0]
@@ -27,7 +29,7 @@ def config_of(container: Mapping[str, Any], image: Mapping[str, Any]) -> Instanc
         images=(*(image.get("RepoTags") or ()), *(image.get("RepoDigests") or ())),
         network=host["NetworkMode"],
         address=fixed.get("IPv4Address", ""),
-        memory=tidy_memory(str(host.get("Memory", 0))),
+        memory=normalize_memory(str(host.get("Memory", 0))),
         cpus=f"{host['NanoCpus'] / 10**9:g}" if host.get("NanoCpus") else "",
         labels={
             name: value

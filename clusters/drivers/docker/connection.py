@@ -17,31 +17,35 @@ import urllib3.exceptions
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.drivers.docker.address import EngineAddress, find_engine
-from clusters.drivers.docker.api import OLDEST_API, agree, speaks_otherwise
+from clusters.drivers.docker.api import (
+    MIN_API_VERSION,
+    is_version_mismatch,
+    negotiate_version,
+)
 from clusters.drivers.docker.client import Client
-from clusters.drivers.docker.refusals import refused, words_of
+from clusters.drivers.docker.refusals import get_error_message, translate_api_error
 from clusters.drivers.docker.unreachable import (
-    api_changed,
-    engine_changed,
-    is_silence,
-    not_an_engine,
-    too_slow,
-    unreachable,
-    wants_tls,
+    api_changed_error,
+    engine_changed_error,
+    is_timeout,
+    not_an_engine_error,
+    timeout_error,
+    tls_required_error,
+    translate_connection_error,
 )
 
 # An engine is assumed not to be replaced within this many seconds.
-_VERIFY_EVERY = 2.0
+_VERIFY_INTERVAL = 2.0
 _NEVER = float("-inf")
 # How long an engine that timed out is left alone.
-_REST_SECONDS = 5.0
+_BACKOFF_SECONDS = 5.0
 
 # All that the SDK, requests and urllib3 raise when a call does not succeed.
-_EXPECTED = (docker.errors.DockerException, OSError, urllib3.exceptions.HTTPError)
+_CLIENT_ERRORS = (docker.errors.DockerException, OSError, urllib3.exceptions.HTTPError)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Dialled:
+class ConnectedEngine:
     """An engine that answered, in the process that dialled it."""
 
     client: Client
@@ -73,7 +77,7 @@ class Connection:
         self._answer_seconds = answer_seconds
         self._identity = identity
         self._lock = threading.Lock()
-        self._connected: Dialled | None = None
+        self._connected: ConnectedEngine | None = None
         self._verified_at = _NEVER
         self._failure: tuple[float, BackendError] | None = None
         self._timed_out = False
@@ -86,17 +90,17 @@ class Connection:
             yield dialled.client
         except docker.errors.APIError as error:
             raise self._translate_error(error, dialled) from error
-        except _EXPECTED as error:
+        except _CLIENT_ERRORS as error:
             self._verified_at = _NEVER
-            self._timed_out = self._timed_out or is_silence(error)
-            raise unreachable(error, dialled.engine) from error
+            self._timed_out = self._timed_out or is_timeout(error)
+            raise translate_connection_error(error, dialled.engine) from error
         except Exception as error:
-            if not _is_of_ssh(error):
+            if not _is_ssh_error(error):
                 raise
             self.close()
-            raise unreachable(error, dialled.engine) from error
+            raise translate_connection_error(error, dialled.engine) from error
 
-    def connect(self) -> Dialled:
+    def connect(self) -> ConnectedEngine:
         """The engine; whoever comes while another dials in vain need not try again."""
         came = time.monotonic()
         with self._lock:
@@ -105,8 +109,8 @@ class Connection:
             try:
                 dialled = self._current()
             except BackendError as error:
-                self._timed_out = is_silence(error)
-                rest = _REST_SECONDS if self._timed_out else 0.0
+                self._timed_out = is_timeout(error)
+                rest = _BACKOFF_SECONDS if self._timed_out else 0.0
                 self._failure = (time.monotonic() + rest, error)
                 raise
             self._timed_out = False
@@ -117,25 +121,25 @@ class Connection:
         said = info.get("ID")
         if self._identity and said and said != self._identity:
             self._verified_at = _NEVER
-            raise engine_changed(engine)
+            raise engine_changed_error(engine)
         self._verified_at = time.monotonic()
 
-    def _current(self) -> Dialled:
+    def _current(self) -> ConnectedEngine:
         if self._connected is None or self._connected.pid != os.getpid():
             return self._reconnect()
         if self._timed_out:
-            _knock(self._connected)
-        if self._identity and time.monotonic() - self._verified_at > _VERIFY_EVERY:
-            info = _info(self._connected)
+            _ping(self._connected)
+        if self._identity and time.monotonic() - self._verified_at > _VERIFY_INTERVAL:
+            info = _get_info(self._connected)
             if info is None:
                 self._connected.client.close()
                 return self._reconnect()
             self.check_identity(info, self._connected.engine)
         return self._connected
 
-    def _reconnect(self) -> Dialled:
+    def _reconnect(self) -> ConnectedEngine:
         engine = find_engine(self._address, self._certificates, os.environ)
-        self._connected, info = _dial(
+        self._connected, info = _connect(
             engine, self._answer_seconds, knocks=self._timed_out
         )
         self.check_identity(info, engine)
@@ -149,62 +153,66 @@ class Connection:
             self._connected = None
 
     def _translate_error(
-        self, error: docker.errors.APIError, dialled: Dialled
+        self, error: docker.errors.APIError, dialled: ConnectedEngine
     ) -> BackendError:
-        if speaks_otherwise(error):
+        if is_version_mismatch(error):
             self.close()
-            return api_changed(dialled.engine, words_of(error))
-        return refused(error)
+            return api_changed_error(dialled.engine, get_error_message(error))
+        return translate_api_error(error)
 
 
-def _dial(
+def _connect(
     engine: EngineAddress, answer_seconds: float, *, knocks: bool
-) -> tuple[Dialled, dict[str, Any]]:
+) -> tuple[ConnectedEngine, dict[str, Any]]:
     """The engine, and what it says of itself."""
-    client = _open(engine, answer_seconds)
+    client = _create_client(engine, answer_seconds)
     try:
         if knocks:
             client.check_alive()
-        api = agree(client.version(api_version=False), engine)
+        api = negotiate_version(client.version(api_version=False), engine)
         client.set_api_version(api)
         info: dict[str, Any] = client.info()
     except (docker.errors.APIError, ValueError) as error:
         client.close()
         # The words of every server that is written in Go, as engines are.
         is_for_tls = "HTTP request to an HTTPS server" in str(error)
-        raise (wants_tls if is_for_tls else not_an_engine)(engine) from error
-    except _EXPECTED as error:
+        raise (tls_required_error if is_for_tls else not_an_engine_error)(
+            engine
+        ) from error
+    except _CLIENT_ERRORS as error:
         client.close()
-        raise unreachable(error, engine) from error
+        raise translate_connection_error(error, engine) from error
     except BackendError:
         client.close()
         raise
-    is_local = engine.socket is not None and _is_here(info)
-    dialled = Dialled(client=client, engine=engine, is_local=is_local, pid=os.getpid())
+    is_local = engine.socket is not None and _is_local_engine(info)
+    dialled = ConnectedEngine(
+        client=client, engine=engine, is_local=is_local, pid=os.getpid()
+    )
     return dialled, info
 
 
-def _knock(dialled: Dialled) -> None:
+def _ping(dialled: ConnectedEngine) -> None:
     try:
         dialled.client.check_alive()
-    except _EXPECTED as error:
-        raise unreachable(error, dialled.engine) from error
+    except _CLIENT_ERRORS as error:
+        raise translate_connection_error(error, dialled.engine) from error
 
 
-def _info(dialled: Dialled) -> dict[str, Any] | None:
+def _get_info(dialled: ConnectedEngine) -> dict[str, Any] | None:
     """What the engine says of itself; None when a version is to be agreed on anew."""
     try:
         info: dict[str, Any] = dialled.client.info()
     except docker.errors.APIError as error:
-        if speaks_otherwise(error):
+        if is_version_mismatch(error):
             return None
-        raise refused(error) from error
-    except _EXPECTED as error:
-        raise unreachable(error, dialled.engine) from error
+        raise translate_api_error(error) from error
+    except _CLIENT_ERRORS as error:
+        raise translate_connection_error(error, dialled.engine) from error
     return info
 
 
-def _open(engine: EngineAddress, answer_seconds: float) -> Client:
+def _create_client(engine: EngineAddress, answer_seconds: float) -> Client:
     if engine.over_ssh and importlib.util.find_spec("paramiko") is None:
         raise BackendError(
             say(
@@ -219,8 +227,8 @@ def _open(engine: EngineAddress, answer_seconds: float) -> Client:
         )
     try:
         if engine.over_ssh:
-            return _open_bounded(engine, answer_seconds)
-        return Client(engine, OLDEST_API, answer_seconds)
+            return _create_ssh_client(engine, answer_seconds)
+        return Client(engine, MIN_API_VERSION, answer_seconds)
     except (docker.errors.DockerException, ValueError) as error:
         raise BackendError(
             say(
@@ -232,13 +240,13 @@ def _open(engine: EngineAddress, answer_seconds: float) -> Client:
         ) from error
 
 
-def _open_bounded(engine: EngineAddress, seconds: float) -> Client:
+def _create_ssh_client(engine: EngineAddress, seconds: float) -> Client:
     """Over ssh the SDK connects while it is made, and without any bound of its own."""
     outcome: list[Client | Exception] = []
 
     def connect() -> None:
         try:
-            outcome.append(Client(engine, OLDEST_API, seconds))
+            outcome.append(Client(engine, MIN_API_VERSION, seconds))
         except Exception as error:  # noqa: BLE001 (raised below, in the caller's thread)
             outcome.append(error)
 
@@ -246,18 +254,18 @@ def _open_bounded(engine: EngineAddress, seconds: float) -> Client:
     thread.start()
     thread.join(seconds)
     if not outcome:
-        raise too_slow(engine)
+        raise timeout_error(engine)
     if isinstance(outcome[0], Exception):
-        raise unreachable(outcome[0], engine) from outcome[0]
+        raise translate_connection_error(outcome[0], engine) from outcome[0]
     return outcome[0]
 
 
-def _is_of_ssh(error: Exception) -> bool:
+def _is_ssh_error(error: Exception) -> bool:
     """Its package is optional, so that its errors cannot be named by their classes."""
     return isinstance(error, EOFError) or type(error).__module__.startswith("paramiko")
 
 
-def _is_here(info: dict[str, Any]) -> bool:
+def _is_local_engine(info: dict[str, Any]) -> bool:
     """Whether ports that the engine publishes are ports of this very machine.
 
     A socket can also lead elsewhere (forwarded, or out of a container); then the

@@ -22,16 +22,18 @@ class Context:
     skips_verify: bool
 
 
-def chosen_context(environ: Mapping[str, str]) -> Context | None:
+def get_current_context(environ: Mapping[str, str]) -> Context | None:
     """The context that the client would use; None for the default one."""
-    config = _json(config_dir(environ) / "config.json")
+    config = _read_json(config_dir(environ) / "config.json")
     name = str(environ.get("DOCKER_CONTEXT") or config.get("currentContext") or "")
     if name in {"", "default"}:
         return None
     # The client names the folder of a context by the hash of its name.
     folder = hashlib.sha256(name.encode()).hexdigest()
     contexts = config_dir(environ) / "contexts"
-    endpoint = _json(contexts / "meta" / folder / "meta.json", "Endpoints", "docker")
+    endpoint = _read_json(
+        contexts / "meta" / folder / "meta.json", "Endpoints", "docker"
+    )
     if not endpoint.get("Host"):
         raise BackendError(
             say("There is no Docker context named {name}.", name=name[:100]),
@@ -48,14 +50,14 @@ def chosen_context(environ: Mapping[str, str]) -> Context | None:
 
 
 def config_dir(environ: Mapping[str, str]) -> Path:
-    return Path(environ.get("DOCKER_CONFIG") or home(environ) / ".docker")
+    return Path(environ.get("DOCKER_CONFIG") or get_home_dir(environ) / ".docker")
 
 
-def home(environ: Mapping[str, str]) -> Path:
+def get_home_dir(environ: Mapping[str, str]) -> Path:
     return Path(environ.get("HOME") or Path.home())
 
 
-def _json(path: Path, *within: str) -> dict[str, Any]:
+def _read_json(path: Path, *within: str) -> dict[str, Any]:
     """What a file says, or a part of it; nothing when it is absent or broken."""
     try:
         content = json.loads(path.read_text())

@@ -14,39 +14,39 @@ import docker.errors
 from clusters.core.container import DATA_DIR
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
-from clusters.disk import refusals_told
-from clusters.drivers.base import WRITTEN, Stop
+from clusters.disk import translate_os_errors
+from clusters.drivers.base import WAL_DIR, StopCheck
 from clusters.drivers.docker import archives
 from clusters.drivers.docker.client import Client
-from clusters.drivers.restoring import cut_off, wal_errors
+from clusters.drivers.restoring import restore_stopped_error, wal_errors
 from clusters.etcd import wal
 
-_PIECE = 1024**2
+_CHUNK_SIZE = 1024**2
 
 
 def wal_position(client: Client, container: str) -> wal.Position | None:
     """The API lists no directories, so all segments are read to find the newest."""
     try:
-        archive, _ = client.get_archive(container, f"{DATA_DIR}/{WRITTEN}")
+        archive, _ = client.get_archive(container, f"{DATA_DIR}/{WAL_DIR}")
     except docker.errors.NotFound:
         return None
     newest = ""
     with wal_errors(), _copy_errors(gettempdir()), TemporaryFile() as segment:
-        for entry, file in archives.entries(archive):
+        for entry, file in archives.iter_entries(archive):
             if file and _segment_name(entry) > newest:
                 newest = _segment_name(entry)
                 _overwrite(segment, file)
         return wal.last_position(newest, segment) if newest else None
 
 
-def copy_committed(client: Client, source: str, target: str, stop: Stop) -> None:
+def copy_committed(client: Client, source: str, target: str, stop: StopCheck) -> None:
     """Copy the directory to another container, with all WAL entries committed."""
     archive, _ = client.get_archive(source, f"{DATA_DIR}/member")
 
     def pieces() -> Iterator[bytes]:
         # Inside the generator: urllib3 reports any OSError as a lost connection.
         with wal_errors(), _copy_errors(gettempdir()), TemporaryFile() as segment:
-            yield from _committed(archive, segment, stop)
+            yield from _stream_committed(archive, segment, stop)
 
     client.put_archive(target, DATA_DIR, pieces())
 
@@ -54,10 +54,10 @@ def copy_committed(client: Client, source: str, target: str, stop: Stop) -> None
 def download(archive: Iterable[bytes], target: Path) -> None:
     """Write the only file of an archive to the panel's disk."""
     with _copy_errors(str(target.parent)):
-        with refusals_told(target.parent):
+        with translate_os_errors(target.parent):
             file = target.open("wb")
         with file:
-            file.writelines(archives.content(archive))
+            file.writelines(archives.unpack_single_file(archive))
 
 
 @contextmanager
@@ -79,36 +79,36 @@ def _copy_errors(folder: str) -> Iterator[None]:
         raise BackendError(text, code="disk_full", advice=advice) from error
 
 
-def _committed(
-    archive: Iterable[bytes], segment: IO[bytes], stop: Stop
+def _stream_committed(
+    archive: Iterable[bytes], segment: IO[bytes], stop: StopCheck
 ) -> Iterator[bytes]:
     """The archive without preallocated files. The newest segment so far waits in
     `segment`, until a newer one arrives or it turns out to be the last."""
     newest: tarfile.TarInfo | None = None
-    for entry, file in archives.entries(archive):
+    for entry, file in archives.iter_entries(archive):
         if file and _segment_name(entry) > (_segment_name(newest) if newest else ""):
             if newest:
-                yield from _packed(newest, segment, stop)
+                yield from _stream_entry(newest, segment, stop)
             newest = entry
             _overwrite(segment, file)
         elif not entry.name.endswith(".tmp"):
-            yield from _packed(entry, file, stop)
+            yield from _stream_entry(entry, file, stop)
     if newest is None:
         raise wal.DamagedLogError
     wal.commit_all(_segment_name(newest), segment)
     newest.size = segment.tell()
     segment.seek(0)
-    yield from _packed(newest, segment, stop)
+    yield from _stream_entry(newest, segment, stop)
     yield bytes(2 * tarfile.BLOCKSIZE)
 
 
-def _packed(
-    entry: tarfile.TarInfo, file: IO[bytes] | None, stop: Stop
+def _stream_entry(
+    entry: tarfile.TarInfo, file: IO[bytes] | None, stop: StopCheck
 ) -> Iterator[bytes]:
     yield entry.tobuf()
-    while file and (piece := file.read(_PIECE)):
+    while file and (piece := file.read(_CHUNK_SIZE)):
         if stop():
-            raise cut_off()
+            raise restore_stopped_error()
         yield piece
     if padding := -entry.size % tarfile.BLOCKSIZE:
         yield bytes(padding)
@@ -122,6 +122,6 @@ def _segment_name(entry: tarfile.TarInfo) -> str:
 
 def _overwrite(target: IO[bytes], source: IO[bytes]) -> None:
     target.seek(0)
-    shutil.copyfileobj(source, target, _PIECE)
+    shutil.copyfileobj(source, target, _CHUNK_SIZE)
     target.truncate()
     target.seek(0)

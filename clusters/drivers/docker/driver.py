@@ -7,26 +7,26 @@ import docker.errors
 
 from clusters.core.container import DATA_DIR
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.lost import REPLACE
+from clusters.core.lost import REPLACE_ADVICE
 from clusters.core.text import say
-from clusters.drivers.base import STOP_SECONDS, Launch, Progress, Stop
+from clusters.drivers.base import STOP_SECONDS, LaunchSpec, ProgressCallback, StopCheck
 from clusters.drivers.docker import archives, recipe, seen
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.connection import Connection
-from clusters.drivers.docker.networks import Networks
-from clusters.drivers.docker.pull import Pull
-from clusters.drivers.docker.refusals import words_of
-from clusters.drivers.docker.restoring import Restoration, remove_work
-from clusters.drivers.docker.services import Services
+from clusters.drivers.docker.networks import NetworkMixin
+from clusters.drivers.docker.pull import ImagePull
+from clusters.drivers.docker.refusals import get_error_message
+from clusters.drivers.docker.restoring import RestoreMixin, remove_temporary_containers
+from clusters.drivers.docker.services import ServiceMixin
 
 DEFAULT_REPOSITORY = "quay.io/coreos/etcd"
 STALL_SECONDS = 60.0
 ANSWER_SECONDS = 10.0
 
-_MOST_IMAGES_NAMED = 10
+_MAX_IMAGES_LISTED = 10
 
 
-class DockerDriver(Networks, Services, Restoration):
+class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
     """A Docker engine: members are containers on a network, their data in volumes.
 
     An empty `address` means the engine that the Docker client would use, an empty
@@ -52,15 +52,17 @@ class DockerDriver(Networks, Services, Restoration):
         """Hang up; a later call dials again."""
         self._engine.close()
 
-    def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
+    def pull_image(
+        self, reference: str, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         with self._engine.use_client() as client:
-            pull = Pull(client, reference, self._stall_seconds)
+            pull = ImagePull(client, reference, self._stall_seconds)
             try:
                 pull.run(progress, stop)
             except Unavailable:
                 raise
             except BackendError as error:
-                raise _not_pulled(client, reference, error) from error
+                raise _pull_failed_error(client, reference, error) from error
 
     def create_volume(self, name: str, labels: Mapping[str, str]) -> None:
         with self._engine.use_client() as client:
@@ -74,25 +76,27 @@ class DockerDriver(Networks, Services, Restoration):
             except docker.errors.NotFound:
                 return
             except docker.errors.APIError:
-                if not remove_work(client, name):
+                if not remove_temporary_containers(client, name):
                     raise
                 client.remove_volume(name)
 
-    def create_instance(self, launch: Launch) -> None:
+    def create_instance(self, launch: LaunchSpec) -> None:
         """For a volume that is gone the engine would make an empty one, and a member
         without its data would break its word: so that is looked at first."""
-        body = recipe.container(launch)
+        body = recipe.build_member_body(launch)
         if self.find_volume(launch.volume) is None:
-            raise _no_volume(launch.volume)
+            raise _missing_volume_error(launch.volume)
         with self._engine.use_client() as client:
             if "--initial-cluster-state=existing" in launch.flags:
-                remove_work(client, launch.volume)  # left by an interrupted restore
+                remove_temporary_containers(
+                    client, launch.volume
+                )  # left by an interrupted restore
             try:
                 client.create_container_from_config(  # type: ignore[no-untyped-call]
                     body, launch.name
                 )
             except docker.errors.ImageNotFound as error:
-                raise _no_image(client, launch.image) from error
+                raise _missing_image_error(client, launch.image) from error
 
     def start_instance(self, instance_id: str) -> None:
         """The engine answers as well when the container runs already."""
@@ -107,13 +111,13 @@ class DockerDriver(Networks, Services, Restoration):
             except docker.errors.NotFound:
                 return
             except docker.errors.APIError as error:
-                if "already in progress" not in words_of(error):
+                if "already in progress" not in get_error_message(error):
                     raise
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
         """Into the volume of the data, for nothing else of a member is writable."""
         with self._engine.use_client() as client:
-            client.put_archive(instance_id, DATA_DIR, archives.private(files))
+            client.put_archive(instance_id, DATA_DIR, archives.pack_private(files))
 
     def stop_instance(self, instance_id: str) -> None:
         """An engine starts nothing again that it was told to stop."""
@@ -130,46 +134,54 @@ class DockerDriver(Networks, Services, Restoration):
             )
 
 
-def _no_volume(name: str) -> BackendError:
+def _missing_volume_error(name: str) -> BackendError:
     return BackendError(
         say("The volume {name} does not exist on the engine.", name=name),
         code="volume_missing",
-        advice=REPLACE,
+        advice=REPLACE_ADVICE,
     )
 
 
-def _not_pulled(client: Client, reference: str, error: BackendError) -> BackendError:
+def _pull_failed_error(
+    client: Client, reference: str, error: BackendError
+) -> BackendError:
     """Whatever the reason: what was wanted, and what there is instead."""
     if error.code == "image_not_found":
-        return _no_image(client, reference)
+        return _missing_image_error(client, reference)
     text = say(
         "{reference} could not be pulled. The engine has: {images}. {why}",
         reference=reference,
-        images=_images_there(client, reference),
+        images=_list_similar_images(client, reference),
         why=error.text,
     )
     return BackendError(text, code=error.code, advice=error.advice)
 
 
-def _no_image(client: Client, reference: str) -> BackendError:
+def _missing_image_error(client: Client, reference: str) -> BackendError:
     """Name what there is instead: often only the version is mistyped."""
     return BackendError(
         say(
             "The image {reference} does not exist. The engine has: {images}.",
             reference=reference,
-            images=_images_there(client, reference),
+            images=_list_similar_images(client, reference),
         ),
         code="image_not_found",
         advice=say("Check the name and the version, or choose an available image."),
     )
 
 
-def _images_there(client: Client, wanted: str) -> str:
+def _list_similar_images(client: Client, wanted: str) -> str:
     """Those of the same program, from whichever repository."""
-    program = "etcd" if "etcd" in _last(wanted) else _last(wanted).partition(":")[0]
-    there = [tag for tag in seen.tags_of(client.images()) if program in _last(tag)]
-    return ", ".join(there[:_MOST_IMAGES_NAMED]) or "-"
+    program = (
+        "etcd"
+        if "etcd" in _short_name(wanted)
+        else _short_name(wanted).partition(":")[0]
+    )
+    there = [
+        tag for tag in seen.list_tags(client.images()) if program in _short_name(tag)
+    ]
+    return ", ".join(there[:_MAX_IMAGES_LISTED]) or "-"
 
 
-def _last(tag: str) -> str:
+def _short_name(tag: str) -> str:
     return tag.partition("@")[0].rpartition("/")[2]

@@ -6,14 +6,14 @@ from typing import Any
 import docker.errors
 
 from clusters.core.errors import BackendError
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.text import quote, say
 from clusters.drivers.docker import recipe
 from clusters.drivers.docker.client import Client
-from clusters.etcd.logins import is_wanted, refusal
+from clusters.etcd.logins import is_auth_required, translate_auth_error
 
 # Of a large database the hash takes a second.
-_ANSWER_SECONDS = 60
+_TIMEOUT_SECONDS = 60
 
 
 class Etcdctl:
@@ -22,7 +22,7 @@ class Etcdctl:
     The password is in the environment: command lines are for everybody to read.
     """
 
-    def __init__(self, client: Client, container: str, login: Login | None) -> None:
+    def __init__(self, client: Client, container: str, login: EtcdLogin | None) -> None:
         self.wants_login = False
         self._client = client
         self._container = container
@@ -32,10 +32,10 @@ class Etcdctl:
         """The exit code and all that was said; BackendError for a login that the member
         does not take."""
         code, said = self._run(command)
-        if code and is_wanted(said) and self._login and not self.wants_login:
+        if code and is_auth_required(said) and self._login and not self.wants_login:
             self.wants_login = True
             code, said = self._run(command)
-        if code and (shut := refusal(said, self._login)):
+        if code and (shut := translate_auth_error(said, self._login)):
             raise shut
         return code, said
 
@@ -45,7 +45,7 @@ class Etcdctl:
             code, said = self._run(("endpoint", "status"))
         except docker.errors.APIError:  # its container has exited
             return False
-        return not code or is_wanted(said)
+        return not code or is_auth_required(said)
 
     def run_json(self, *command: str) -> Any:
         """What it answers, which is JSON in its last line."""
@@ -59,11 +59,11 @@ class Etcdctl:
         return json.loads(lines[-1]) if lines[-1][0] in "[{" else lines[-1]
 
     def _run(self, command: tuple[str, ...]) -> tuple[int, str]:
-        asked = [recipe.ETCDCTL, f"--command-timeout={_ANSWER_SECONDS}s", *command]
+        asked = [recipe.ETCDCTL, f"--command-timeout={_TIMEOUT_SECONDS}s", *command]
         environment = {}
         if self._login and self.wants_login:
             environment["ETCDCTL_USER"] = self._login.user
             environment["ETCDCTL_PASSWORD"] = self._login.password
         return self._client.exec_command(
-            self._container, asked, _ANSWER_SECONDS, environment
+            self._container, asked, _TIMEOUT_SECONDS, environment
         )

@@ -10,18 +10,20 @@ from typing import Any
 from clusters.core.errors import BackendError
 from clusters.core.images import full_reference
 from clusters.core.observed import HostFacts
-from clusters.core.releases import LINES, Version, known_version
+from clusters.core.releases import MINOR_RELEASES, Version, known_version
 from clusters.core.text import say
 from clusters.disk import free_disk_space
 from clusters.drivers.docker.connection import Connection
-from clusters.drivers.docker.pullable import Pullable
-from clusters.drivers.docker.seen import familiar, tags_of
+from clusters.drivers.docker.pullable import RegistryCache
+from clusters.drivers.docker.seen import list_tags, normalize_repository
 
 # Some mirrors say yes to every tag.
-_MOST_AHEAD = 30
+_MAX_PATCHES_AHEAD = 30
 
 
-def look(connection: Connection, repository: str, pullable: Pullable) -> HostFacts:
+def collect_facts(
+    connection: Connection, repository: str, pullable: RegistryCache
+) -> HostFacts:
     """The facts of a host; what is wrong with it is one of them."""
     try:
         with connection.use_client() as client:
@@ -29,21 +31,23 @@ def look(connection: Connection, repository: str, pullable: Pullable) -> HostFac
             engine = client.info()
             answered = time.time()
             connection.check_identity(engine, connection.connect().engine)
-            _check_system(engine)
-            tags = tags_of(client.images(name=familiar(repository)))
+            _require_linux(engine)
+            tags = list_tags(client.images(name=normalize_repository(repository)))
     except BackendError as error:
         return HostFacts(
             usable=False, code=error.code, reason=error.text, cure=error.advice
         )
-    present = _versions(tags, repository)
+    present = _local_versions(tags, repository)
     version = str(engine.get("ServerVersion", "?")).partition("+")[0]
-    free, size = _disk(engine) if _shares_disk(connection, engine) else (None, None)
+    free, size = (
+        _disk_usage(engine) if _shares_disk(connection, engine) else (None, None)
+    )
     return HostFacts(
         usable=True,
         engine=f"Docker Engine {version}, API {client.api_version}",
         engine_id=str(engine.get("ID") or ""),
         versions=tuple(str(version) for version in present),
-        pullable=_pullable(present, repository, pullable),
+        pullable=_pullable_versions(present, repository, pullable),
         disk_free=free,
         disk_size=size,
         clock_ahead=_clock_ahead(engine, asked, answered),
@@ -59,7 +63,7 @@ def free_bytes(connection: Connection, volume: str) -> int | None:
             return None
         path = client.inspect_volume(volume)["Mountpoint"]
     free = free_disk_space(path)  # usually only root may look at a volume
-    return _disk(engine)[0] if free is None else free
+    return _disk_usage(engine)[0] if free is None else free
 
 
 def _clock_ahead(
@@ -74,7 +78,7 @@ def _clock_ahead(
     return round(said - min(max(said, asked), answered), 3)
 
 
-def _check_system(engine: Mapping[str, Any]) -> None:
+def _require_linux(engine: Mapping[str, Any]) -> None:
     system = str(engine.get("OSType", "linux"))
     if system != "linux":
         raise BackendError(
@@ -84,18 +88,18 @@ def _check_system(engine: Mapping[str, Any]) -> None:
         )
 
 
-def _versions(tags: tuple[str, ...], repository: str) -> tuple[Version, ...]:
+def _local_versions(tags: tuple[str, ...], repository: str) -> tuple[Version, ...]:
     """The releases that members can run of this repository, newest first."""
     found = {known_version(tag.rpartition(":")[2]) for tag in tags}
     return tuple(
         version
         for version in sorted(filter(None, found), reverse=True)
-        if full_reference("", familiar(repository), str(version)) in tags
+        if full_reference("", normalize_repository(repository), str(version)) in tags
     )
 
 
-def _pullable(
-    present: tuple[Version, ...], repository: str, pullable: Pullable
+def _pullable_versions(
+    present: tuple[Version, ...], repository: str, pullable: RegistryCache
 ) -> tuple[str, ...]:
     """Of each line the newest that can be had, where it is not there already."""
 
@@ -105,7 +109,7 @@ def _pullable(
     def is_had(version: Version) -> bool:
         return version in present or pullable.has(reference(version))
 
-    lines = [_series(first, is_had) for first in _newest_of_lines(present)]
+    lines = [_patch_series(first, is_had) for first in _newest_per_minor(present)]
     asked = {
         reference(version): version
         for version in sorted(chain(*lines), reverse=True)
@@ -117,18 +121,18 @@ def _pullable(
     return tuple(map(str, sorted(newest - {*present}, reverse=True)))
 
 
-def _newest_of_lines(present: tuple[Version, ...]) -> Iterator[Version]:
+def _newest_per_minor(present: tuple[Version, ...]) -> Iterator[Version]:
     """The newest that is known of each line, or a newer one that is there."""
-    for line in LINES.values():
+    for line in MINOR_RELEASES.values():
         there = (v for v in present if v.major_minor == line.newest.major_minor)
         yield max([line.newest, *there])
 
 
-def _series(first: Version, is_had: Callable[[Version], bool]) -> list[Version]:
+def _patch_series(first: Version, is_had: Callable[[Version], bool]) -> list[Version]:
     """A release and the patches after it, as far as they were found: those that came
     out after this panel. The last one is still to be asked for."""
     found = [first]
-    while is_had(found[-1]) and len(found) < _MOST_AHEAD:
+    while is_had(found[-1]) and len(found) < _MAX_PATCHES_AHEAD:
         found.append(found[-1].next_patch)
     return found
 
@@ -139,7 +143,7 @@ def _shares_disk(connection: Connection, engine: Mapping[str, Any]) -> bool:
     return connection.connect().is_local and not is_desktop
 
 
-def _disk(engine: Mapping[str, Any]) -> tuple[int | None, int | None]:
+def _disk_usage(engine: Mapping[str, Any]) -> tuple[int | None, int | None]:
     """What is free of it, and its size."""
     try:
         disk = os.statvfs(str(engine["DockerRootDir"]))

@@ -11,13 +11,13 @@ from clusters.core.instance_config import InstanceConfig
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
-    InstanceSeen,
-    ObjectSeen,
-    VolumeSeen,
+    ObservedImage,
+    ObservedInstance,
+    ObservedObject,
+    ObservedVolume,
 )
 from clusters.core.spec import CLIENT_PORT
-from clusters.drivers.base import WRITTEN
+from clusters.drivers.base import WAL_DIR
 from clusters.drivers.docker import (
     archives,
     facts,
@@ -26,87 +26,92 @@ from clusters.drivers.docker import (
     processors,
     seen,
 )
-from clusters.drivers.docker.config import config_of
+from clusters.drivers.docker.config import parse_instance_config
 from clusters.drivers.docker.connection import Connection
-from clusters.drivers.docker.pullable import Pullable
+from clusters.drivers.docker.pullable import RegistryCache
 from clusters.drivers.ports import taken_ports
 
-_MOST_LINES = 1000
-_LONGEST_LINE = 4000
+_MAX_LOG_LINES = 1000
+_MAX_LINE_LENGTH = 4000
 
 
-class Looking:
+class DockerInspector:
     """One engine, as it is."""
 
     def __init__(self, engine: Connection, repository: str) -> None:
         self._engine = engine
         self._repository = repository
-        self._pullable = Pullable(engine)
-        self._own_ids = inside.own_ids()
+        self._pullable = RegistryCache(engine)
+        self._own_ids = inside.detect_container_ids()
         self._in_container: bool | None = None
 
     def facts(self) -> HostFacts:
-        return facts.look(self._engine, self._repository, self._pullable)
+        return facts.collect_facts(self._engine, self._repository, self._pullable)
 
-    def find_image(self, reference: str) -> ImageSeen | None:
+    def find_image(self, reference: str) -> ObservedImage | None:
         with self._engine.use_client() as client:
             try:
                 image = client.inspect_image(  # type: ignore[no-untyped-call]
-                    _exact(reference)
+                    _prefer_digest(reference)
                 )
             except docker.errors.NotFound:
                 return None
-        return seen.image_seen(image, reference)
+        return seen.parse_image(image, reference)
 
-    def find_network(self, name: str) -> ObjectSeen | None:
+    def find_network(self, name: str) -> ObservedObject | None:
         """The engine's filter matches parts of names, and old engines allow two of one
         name: then one that the panel made is meant, or else the oldest."""
         found = self._network(name)
-        return seen.network_seen(found) if found else None
+        return seen.parse_network(found) if found else None
 
     def subnets(self) -> tuple[str, ...]:
         with self._engine.use_client() as client:
             listed = client.networks()
-        return tuple(subnet for found in listed for subnet in seen.subnets_of(found))
+        return tuple(subnet for found in listed for subnet in seen.iter_subnets(found))
 
     def network_subnet(self, name: str) -> str:
         found = self._network(name)
-        return next(seen.subnets_of(found), "") if found else ""
+        return next(seen.iter_subnets(found), "") if found else ""
 
     def address_of(self, network: str, name: str) -> str:
         with self._engine.use_client() as client:
             return neighbours.address_of(client, network, name)
 
-    def find_volume(self, name: str) -> VolumeSeen | None:
+    def find_volume(self, name: str) -> ObservedVolume | None:
         with self._engine.use_client() as client:
             try:
-                return seen.volume_seen(client.inspect_volume(name))
+                return seen.parse_volume(client.inspect_volume(name))
             except docker.errors.NotFound:
                 return None
 
-    def find_instance(self, name: str) -> InstanceSeen | None:
+    def find_instance(self, name: str) -> ObservedInstance | None:
         with self._engine.use_client() as client:
             try:
-                found = seen.instance_seen(client.inspect_container(name))
+                found = seen.parse_inspected_container(client.inspect_container(name))
             except docker.errors.NotFound:
                 return None
         # The engine also takes the beginning of an id for a name.
         return found if found.name == name else None
 
-    def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
+    def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
         with self._engine.use_client() as client:
-            listed = client.containers(all=True, filters=_made_by(installation))
-        return tuple(seen.instance_listed(container) for container in listed)
+            listed = client.containers(
+                all=True, filters=_installation_filter(installation)
+            )
+        return tuple(seen.parse_listed_container(container) for container in listed)
 
-    def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
+    def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
         with self._engine.use_client() as client:
-            listed = client.volumes(filters=_made_by(installation))["Volumes"] or ()
-        return tuple(seen.volume_seen(volume) for volume in listed)
+            listed = (
+                client.volumes(filters=_installation_filter(installation))["Volumes"]
+                or ()
+            )
+        return tuple(seen.parse_volume(volume) for volume in listed)
 
-    def find_networks(self, installation: str) -> tuple[ObjectSeen, ...]:
+    def find_networks(self, installation: str) -> tuple[ObservedObject, ...]:
         with self._engine.use_client() as client:
-            listed = client.networks(filters=_made_by(installation))
-        return tuple(seen.network_seen(network) for network in listed)
+            listed = client.networks(filters=_installation_filter(installation))
+        return tuple(seen.parse_network(network) for network in listed)
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
         with self._engine.use_client() as client:
@@ -117,11 +122,11 @@ class Looking:
                 )
             except docker.errors.NotFound:
                 image = {}
-        return config_of(container, image)
+        return parse_instance_config(container, image)
 
     def holds_data(self, instance_id: str) -> bool:
         with self._engine.use_client() as client:
-            return client.has_path(instance_id, f"{DATA_DIR}/{WRITTEN}")
+            return client.has_path(instance_id, f"{DATA_DIR}/{WAL_DIR}")
 
     def names_on_network(self, network: str) -> Mapping[str, str]:
         with self._engine.use_client() as client:
@@ -147,17 +152,17 @@ class Looking:
         return DATA_DIR
 
     def files_dir(self, name: str) -> str:  # noqa: ARG002 (the same in every member)
-        return f"{DATA_DIR}/{archives.FOLDER}"
+        return f"{DATA_DIR}/{archives.FILES_FOLDER}"
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         with self._engine.use_client() as client:
             try:
-                written = client.logs(name, tail=min(lines, _MOST_LINES))
+                written = client.logs(name, tail=min(lines, _MAX_LOG_LINES))
                 shown = written.decode(errors="replace").splitlines()
-                shown += processors.told(client, name, shown)
+                shown += processors.describe_mismatch(client, name, shown)
             except docker.errors.NotFound:
                 return ()
-        return tuple(line[:_LONGEST_LINE] for line in shown[-lines:])
+        return tuple(line[:_MAX_LINE_LENGTH] for line in shown[-lines:])
 
     def endpoint(self, name: str, published: str) -> str:
         """From within a container of the engine, members are reached by name."""
@@ -184,25 +189,25 @@ class Looking:
         with self._engine.use_client() as client:
             listed = client.networks(names=[name])
         found = [network for network in listed if network["Name"] == name]
-        found.sort(key=lambda n: (not _is_ours(n), n["Created"], n["Id"]))
+        found.sort(key=lambda n: (not _is_managed(n), n["Created"], n["Id"]))
         return found[0] if found else None
 
     def _own_container(self) -> dict[str, Any] | None:
         if not self._own_ids:
             return None
         with self._engine.use_client() as client:
-            return inside.own_container(client, self._own_ids)
+            return inside.find_own_container(client, self._own_ids)
 
 
-def _made_by(installation: str) -> dict[str, list[str]]:
+def _installation_filter(installation: str) -> dict[str, list[str]]:
     return {"label": [f"{LABEL}.installation={installation}"]}
 
 
-def _exact(reference: str) -> str:
+def _prefer_digest(reference: str) -> str:
     """A digest says more than a tag, and not every engine takes both."""
     parts = split_reference(reference)
     return f"{parts[0]}@{parts[2]}" if parts and parts[2] else reference
 
 
-def _is_ours(network: Mapping[str, Any]) -> bool:
+def _is_managed(network: Mapping[str, Any]) -> bool:
     return f"{LABEL}.installation" in (network.get("Labels") or {})

@@ -8,26 +8,30 @@ import docker.errors
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.seen import listed_name
 
-_ANY = frozenset({"", "0.0.0.0", "::"})  # noqa: S104 (compared, not bound)
+_WILDCARD_ADDRESSES = frozenset({"", "0.0.0.0", "::"})  # noqa: S104 (compared, not bound)
 
 
 def names_taken(client: Client, network: str) -> Mapping[str, str]:
     """Every name that the network resolves, or will once its container starts."""
     taken: dict[str, str] = {}
-    for container in _on(client, network):
+    for container in _iter_containers(client, network):
         owner = container["Name"].removeprefix("/")
-        taken |= dict.fromkeys(names_of(container, network), owner)
+        taken |= dict.fromkeys(iter_container_names(container, network), owner)
     return taken
 
 
 def address_of(client: Client, network: str, name: str) -> str:
     """The address that the network resolves a name to; empty when it does not."""
-    found = (c for c in _on(client, network) if name in names_of(c, network))
+    found = (
+        c
+        for c in _iter_containers(client, network)
+        if name in iter_container_names(c, network)
+    )
     addresses = (_endpoint(c, network).get("IPAddress") for c in found)
     return next((str(address) for address in addresses if address), "")
 
 
-def _on(client: Client, network: str) -> Iterator[Mapping[str, Any]]:
+def _iter_containers(client: Client, network: str) -> Iterator[Mapping[str, Any]]:
     """The containers of a network, running or not."""
     for listed in client.containers(all=True, filters={"network": [network]}):
         try:
@@ -40,7 +44,7 @@ def _endpoint(container: Mapping[str, Any], network: str) -> Mapping[str, Any]:
     return container["NetworkSettings"]["Networks"].get(network) or {}
 
 
-def names_of(container: Mapping[str, Any], network: str) -> Iterator[str]:
+def iter_container_names(container: Mapping[str, Any], network: str) -> Iterator[str]:
     """What a container that was inspected is called on a network."""
     endpoint = _endpoint(container, network)
     yield container["Name"].removeprefix("/")
@@ -64,4 +68,4 @@ def published_ports(
 
 
 def _overlap(one: str, other: str) -> bool:
-    return one == other or bool({one, other} & _ANY)
+    return one == other or bool({one, other} & _WILDCARD_ADDRESSES)

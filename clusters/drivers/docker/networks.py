@@ -9,11 +9,11 @@ from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.drivers.docker import inside, neighbours
 from clusters.drivers.docker.client import Client
-from clusters.drivers.docker.looking import Looking
-from clusters.drivers.docker.refusals import refused, words_of
+from clusters.drivers.docker.looking import DockerInspector
+from clusters.drivers.docker.refusals import get_error_message, translate_api_error
 
 
-class Networks(Looking):
+class NetworkMixin(DockerInspector):
     """The networks of one engine."""
 
     def create_network(
@@ -38,13 +38,13 @@ class Networks(Looking):
                 return
             except docker.errors.APIError as error:
                 if not self._disconnect_panel_containers(client, network_id):
-                    raise _still_used(client, network_id, error) from error
+                    raise _network_in_use_error(client, network_id, error) from error
                 client.remove_network(network_id)
 
     def _disconnect_panel_containers(self, client: Client, network_id: str) -> int:
         """Another worker of this panel may be on the network too; how many were."""
         own = self._own_container()
-        panels = inside.panels_on(client, own, network_id) if own else []
+        panels = inside.find_panel_containers(client, own, network_id) if own else []
         for panel in panels:
             client.disconnect_container_from_network(panel, network_id)
         return len(panels)
@@ -60,7 +60,7 @@ class Networks(Looking):
             try:
                 client.connect_container_to_network(own["Id"], network)
             except docker.errors.APIError as error:
-                if "already exists in network" not in words_of(error):
+                if "already exists in network" not in get_error_message(error):
                     raise
 
     def leave_network(self, network: str) -> None:
@@ -84,7 +84,7 @@ class Networks(Looking):
                     instance_id, network, aliases=list(aliases)
                 )
             except docker.errors.APIError as error:
-                if "already exists in network" not in words_of(error):
+                if "already exists in network" not in get_error_message(error):
                     raise
 
     def disconnect_instance(self, network: str, instance_id: str) -> None:
@@ -99,7 +99,7 @@ def _disconnect(client: Client, container: str, network: str) -> None:
     except docker.errors.NotFound:
         return
     except docker.errors.APIError as error:
-        if "is not connected" not in words_of(error):
+        if "is not connected" not in get_error_message(error):
             raise
 
 
@@ -110,7 +110,7 @@ def _is_connected(
     container = client.inspect_container(instance_id)
     if network not in container["NetworkSettings"]["Networks"]:
         return False
-    missing = set(aliases) - set(neighbours.names_of(container, network))
+    missing = set(aliases) - set(neighbours.iter_container_names(container, network))
     if missing:
         raise BackendError(
             say(
@@ -126,12 +126,12 @@ def _is_connected(
     return True
 
 
-def _still_used(
+def _network_in_use_error(
     client: Client, network_id: str, error: docker.errors.APIError
 ) -> BackendError:
     """Older engines do not say who is still on the network."""
-    if "active endpoints" not in words_of(error):
-        return refused(error)
+    if "active endpoints" not in get_error_message(error):
+        return translate_api_error(error)
     connected = client.inspect_network(network_id).get("Containers") or {}
     names = sorted(container["Name"] for container in connected.values())
     return BackendError(

@@ -9,10 +9,10 @@ import docker.errors
 
 from clusters.drivers.docker.client import Client
 
-REFUSED = "exec format error"
+EXEC_FORMAT_ERROR = "exec format error"
 
 # The numbers of processors in the header of an ELF file, with Go's names for them.
-_MACHINES = {
+_ELF_ARCHITECTURES = {
     3: "386",
     22: "s390x",
     40: "arm",
@@ -21,24 +21,28 @@ _MACHINES = {
     243: "riscv64",
     258: "loong64",
 }
-_POWER = 21
-_ELF = b"\x7fELF"
-_MACHINE = slice(18, 20)
-_ORDER = 5
-_LITTLE = 1
+_EM_PPC64 = 21
+_ELF_MAGIC = b"\x7fELF"
+_MACHINE_FIELD = slice(18, 20)
+_BYTE_ORDER_OFFSET = 5
+_LITTLE_ENDIAN = 1
 
 
-def told(client: Client, container: str, log: Sequence[str]) -> tuple[str, ...]:
+def describe_mismatch(
+    client: Client, container: str, log: Sequence[str]
+) -> tuple[str, ...]:
     """One line more for a log that ends with the kernel's refusal: both processors.
 
     Nothing when they are the same, or when one of them is not known.
     """
-    if not log or REFUSED not in log[-1]:
+    if not log or EXEC_FORMAT_ERROR not in log[-1]:
         return ()
     seen = client.inspect_container(container)
     program = str(seen["Path"])
-    header = client.read_file_head(seen["Id"], program, _MACHINE.stop)
-    made_for = machine(header) or _of_image(client, seen["Image"])
+    header = client.read_file_head(seen["Id"], program, _MACHINE_FIELD.stop)
+    made_for = parse_elf_architecture(header) or _get_image_architecture(
+        client, seen["Image"]
+    )
     runs_on = str(client.version().get("Arch") or "")
     if not made_for or not runs_on or made_for == runs_on:
         return ()
@@ -47,18 +51,18 @@ def told(client: Client, container: str, log: Sequence[str]) -> tuple[str, ...]:
     )
 
 
-def machine(header: bytes) -> str:
+def parse_elf_architecture(header: bytes) -> str:
     """The processor that the first bytes of a program name; empty for anything else."""
-    if not header.startswith(_ELF) or len(header) < _MACHINE.stop:
+    if not header.startswith(_ELF_MAGIC) or len(header) < _MACHINE_FIELD.stop:
         return ""
-    is_little = header[_ORDER] == _LITTLE
-    number = int.from_bytes(header[_MACHINE], "little" if is_little else "big")
-    if number == _POWER:
+    is_little = header[_BYTE_ORDER_OFFSET] == _LITTLE_ENDIAN
+    number = int.from_bytes(header[_MACHINE_FIELD], "little" if is_little else "big")
+    if number == _EM_PPC64:
         return "ppc64le" if is_little else "ppc64"
-    return _MACHINES.get(number, "")
+    return _ELF_ARCHITECTURES.get(number, "")
 
 
-def _of_image(client: Client, image: str) -> str:
+def _get_image_architecture(client: Client, image: str) -> str:
     try:
         seen = client.inspect_image(image)  # type: ignore[no-untyped-call]
     except docker.errors.ImageNotFound:  # it was removed since

@@ -18,10 +18,10 @@ import docker.errors
 from clusters.core.errors import BackendError
 from clusters.core.images import split_reference
 from clusters.core.text import quote, say
-from clusters.drivers.base import Progress, Stop
+from clusters.drivers.base import ProgressCallback, StopCheck
 from clusters.drivers.docker.client import Client
-from clusters.drivers.docker.refusals import words_of
-from clusters.drivers.docker.registry import pull_refused
+from clusters.drivers.docker.refusals import get_error_message
+from clusters.drivers.docker.registry import translate_pull_error
 
 # How often at most `progress` is told.
 _TICK_SECONDS = 0.5
@@ -50,7 +50,7 @@ class Layer:
 
 
 @dataclass(slots=True)
-class Tally:
+class PullProgress:
     """What the lines of a pull add up to."""
 
     status: str = ""
@@ -87,7 +87,7 @@ class Tally:
         }
 
 
-class Pull:
+class ImagePull:
     """One pull and the thread that reads it."""
 
     def __init__(self, client: Client, reference: str, stall_seconds: float) -> None:
@@ -95,19 +95,19 @@ class Pull:
         self._stall_seconds = stall_seconds
         self._lines: queue.SimpleQueue[Line | Exception | None] = queue.SimpleQueue()
         self._abandoned = threading.Event()
-        self._progress = Tally()
+        self._progress = PullProgress()
         self._reader = threading.Thread(
             target=self._read, args=(client,), name="docker-pull", daemon=True
         )
 
-    def run(self, progress: Progress, stop: Stop) -> None:
+    def run(self, progress: ProgressCallback, stop: StopCheck) -> None:
         self._reader.start()
         try:
             self._follow(progress, stop)
         finally:
             self._abandoned.set()
 
-    def _follow(self, progress: Progress, stop: Stop) -> None:
+    def _follow(self, progress: ProgressCallback, stop: StopCheck) -> None:
         moved_at = time.monotonic()
         while not stop():
             moved, ended = self._drain(stop)
@@ -119,7 +119,7 @@ class Pull:
             if time.monotonic() - moved_at > self._stall_seconds:
                 raise self._stalled_error()
 
-    def _drain(self, stop: Stop) -> tuple[bool, bool]:
+    def _drain(self, stop: StopCheck) -> tuple[bool, bool]:
         """What arrived within one tick, or until the stop: whether anything moved,
         whether it ended."""
         ends_at = time.monotonic() + min(_TICK_SECONDS, self._stall_seconds)
@@ -136,13 +136,15 @@ class Pull:
 
     def _raise_for_error(self, line: Line | Exception) -> Line:
         if isinstance(line, docker.errors.APIError):
-            raise pull_refused(words_of(line), self.reference) from line
+            raise translate_pull_error(
+                get_error_message(line), self.reference
+            ) from line
         if isinstance(line, Exception):
             raise line
         detail = line.get("errorDetail") or {}
         words = detail.get("message") or line.get("error")
         if words:
-            raise pull_refused(str(words), self.reference)
+            raise translate_pull_error(str(words), self.reference)
         return line
 
     def _read(self, client: Client) -> None:

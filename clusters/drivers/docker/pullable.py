@@ -13,12 +13,12 @@ from clusters.core.errors import BackendError
 from clusters.drivers.docker.connection import Connection
 
 FIRST_WAIT_SECONDS = 3.0
-_KEEP_SECONDS = 600.0
+_CACHE_SECONDS = 600.0
 # An answer that did not come is asked for again sooner: the network may be back.
 _RETRY_SECONDS = 120.0
 
 
-class Pullable:
+class RegistryCache:
     """What is known of the registry behind one engine."""
 
     def __init__(self, connection: Connection) -> None:
@@ -64,7 +64,7 @@ class Pullable:
         for reference in references:
             answer = None if silent else self._query(reference)
             silent = answer is None
-            keep = _RETRY_SECONDS if silent else _KEEP_SECONDS
+            keep = _RETRY_SECONDS if silent else _CACHE_SECONDS
             self._available[reference] = bool(answer)
             self._stale_at[reference] = time.monotonic() + keep
 

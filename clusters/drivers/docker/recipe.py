@@ -10,27 +10,43 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from clusters.core.container import BOUNDS, DATA_DIR, ETCD, Bounds, Container
+from clusters.core.container import (
+    DATA_DIR,
+    DEFAULT_LIMITS,
+    ETCD,
+    Container,
+    ContainerLimits,
+)
 from clusters.core.container_settings import memory_bytes
 from clusters.core.errors import BackendError
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 from clusters.core.text import quote, say
-from clusters.drivers.base import Launch, Rescuing, Restoring, Service
+from clusters.drivers.base import (
+    LaunchSpec,
+    OfflineSnapshotSpec,
+    ServiceSpec,
+    VolumeRestoreSpec,
+)
 from clusters.drivers.docker import archives
-from clusters.drivers.restoring import ALONE, FAST_ELECTION, FORGET_OTHERS, NO_QUOTA
+from clusters.drivers.restoring import (
+    FAST_ELECTION,
+    FORCE_NEW_CLUSTER,
+    NO_QUOTA,
+    STANDALONE_FLAGS,
+)
 
 # Where a container that restores finds the snapshot: not where it puts the data.
-SNAPSHOTS, SNAPSHOT = "/snapshot", "snapshot.db"
+SNAPSHOT_DIR, SNAPSHOT_FILE = "/snapshot", "snapshot.db"
 ETCDUTL, ETCDCTL = "/usr/local/bin/etcdutl", "/usr/local/bin/etcdctl"
 _NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.-]*")
 # Modes of the engine rather than networks; none resolves the names of members.
-_NOT_NETWORKS = frozenset({"host", "none", "bridge", "default"})
+_NETWORK_MODES = frozenset({"host", "none", "bridge", "default"})
 
 
-def container(launch: Launch) -> dict[str, Any]:
+def build_member_body(launch: LaunchSpec) -> dict[str, Any]:
     """The body of the engine's create call."""
     _check_names(launch)
-    return create_body(_described(launch), launch.labels)
+    return create_body(_describe_container(launch), launch.labels)
 
 
 def create_body(made: Container, labels: Mapping[str, str]) -> dict[str, Any]:
@@ -52,15 +68,17 @@ def create_body(made: Container, labels: Mapping[str, str]) -> dict[str, Any]:
                 for inside, published in made.published.items()
             },
             "Dns": list(made.name_servers),
-            "Mounts": [_data(made.volume, labels)],
+            "Mounts": [_data_mount(made.volume, labels)],
             "RestartPolicy": {"Name": made.restart},
-            **_bounded(made.bounds),
+            **_confinement_config(made.bounds),
         },
-        "NetworkingConfig": _endpoint(made.network, made.address, made.aliases),
+        "NetworkingConfig": _networking_config(
+            made.network, made.address, made.aliases
+        ),
     }
 
 
-def _described(launch: Launch) -> Container:
+def _describe_container(launch: LaunchSpec) -> Container:
     ports = {CLIENT_PORT: launch.client_port}
     if launch.publish_peer:
         ports[PEER_PORT] = launch.peer_port
@@ -77,13 +95,13 @@ def _described(launch: Launch) -> Container:
         published=ports,
         name_servers=launch.name_servers,
         labels=launch.own_labels,
-        bounds=replace(BOUNDS, memory=launch.memory, cpus=launch.cpus),
+        bounds=replace(DEFAULT_LIMITS, memory=launch.memory, cpus=launch.cpus),
         # A member that fails before the cluster has formed must not be restarted.
         restart="no",
     )
 
 
-def service(asked: Service) -> dict[str, Any]:
+def build_service_body(asked: ServiceSpec) -> dict[str, Any]:
     """The same for a container that helps members to meet; any image may be one.
 
     Its file system is read-only but for the folders of its files, which are volumes
@@ -105,49 +123,73 @@ def service(asked: Service) -> dict[str, Any]:
                     "Target": folder,
                     "VolumeOptions": {"NoCopy": True, "Labels": dict(asked.labels)},
                 }
-                for folder in archives.folders(asked.files)
+                for folder in archives.get_top_folders(asked.files)
             ],
             "RestartPolicy": {"Name": "no"},
-            **_bounded(BOUNDS),
+            **_confinement_config(DEFAULT_LIMITS),
             # The binary of the official image is marked with it, and the kernel runs no
             # program that is marked with what its container may never have.
             "CapAdd": ["NET_BIND_SERVICE"],
         },
-        "NetworkingConfig": _endpoint(asked.network, asked.address, asked.aliases),
+        "NetworkingConfig": _networking_config(
+            asked.network, asked.address, asked.aliases
+        ),
     }
 
 
-def restoring(asked: Restoring) -> dict[str, Any]:
+def build_restore_body(asked: VolumeRestoreSpec) -> dict[str, Any]:
     """A container that makes the data of a member from a snapshot, and ends."""
-    place = {"Type": "volume", "Target": SNAPSHOTS, "VolumeOptions": {"NoCopy": True}}
+    place = {
+        "Type": "volume",
+        "Target": SNAPSHOT_DIR,
+        "VolumeOptions": {"NoCopy": True},
+    }
     command = [
-        *(ETCDUTL, "snapshot", "restore", f"{SNAPSHOTS}/{SNAPSHOT}"),
+        *(ETCDUTL, "snapshot", "restore", f"{SNAPSHOT_DIR}/{SNAPSHOT_FILE}"),
         f"--data-dir={DATA_DIR}",
         *asked.flags,
     ]
-    return _apart(asked.image, command, _data(asked.volume, asked.labels), place)
+    return _build_isolated_body(
+        asked.image, command, _data_mount(asked.volume, asked.labels), place
+    )
 
 
-def trial(asked: Restoring) -> dict[str, Any]:
+def build_verification_body(asked: VolumeRestoreSpec) -> dict[str, Any]:
     """A member that nobody reaches but who enters its container."""
-    return _apart(asked.image, _ALONE, _data(asked.volume, asked.labels))
+    return _build_isolated_body(
+        asked.image, _STANDALONE_COMMAND, _data_mount(asked.volume, asked.labels)
+    )
 
 
-def survivor(asked: Rescuing, volume: str) -> dict[str, Any]:
+def build_offline_member_body(
+    asked: OfflineSnapshotSpec, volume: str
+) -> dict[str, Any]:
     """The same on the data of a member whose cluster has lost its majority."""
-    data = _data(volume, asked.labels)
-    return _apart(asked.image, [*_ALONE, FORGET_OTHERS], data)
+    data = _data_mount(volume, asked.labels)
+    return _build_isolated_body(
+        asked.image, [*_STANDALONE_COMMAND, FORCE_NEW_CLUSTER], data
+    )
 
 
-def holder(asked: Rescuing, volume: str) -> dict[str, Any]:
+def build_volume_access_body(asked: OfflineSnapshotSpec, volume: str) -> dict[str, Any]:
     """A container that never runs: by it the engine reads and fills a volume."""
-    return _apart(asked.image, [ETCD, "--version"], _data(volume, asked.labels))
+    return _build_isolated_body(
+        asked.image, [ETCD, "--version"], _data_mount(volume, asked.labels)
+    )
 
 
-_ALONE = [ETCD, f"--data-dir={DATA_DIR}", NO_QUOTA, *FAST_ELECTION, *ALONE]
+_STANDALONE_COMMAND = [
+    ETCD,
+    f"--data-dir={DATA_DIR}",
+    NO_QUOTA,
+    *FAST_ELECTION,
+    *STANDALONE_FLAGS,
+]
 
 
-def _apart(image: str, command: list[str], *mounts: dict[str, Any]) -> dict[str, Any]:
+def _build_isolated_body(
+    image: str, command: list[str], *mounts: dict[str, Any]
+) -> dict[str, Any]:
     """Without a network, and none of the cluster's own containers."""
     return {
         "Image": image,
@@ -158,18 +200,20 @@ def _apart(image: str, command: list[str], *mounts: dict[str, Any]) -> dict[str,
             "NetworkMode": "none",
             "Mounts": list(mounts),
             "RestartPolicy": {"Name": "no"},
-            **_bounded(BOUNDS),
+            **_confinement_config(DEFAULT_LIMITS),
         },
     }
 
 
-def _endpoint(network: str, address: str, aliases: tuple[str, ...]) -> dict[str, Any]:
+def _networking_config(
+    network: str, address: str, aliases: tuple[str, ...]
+) -> dict[str, Any]:
     """How a container is found on its network."""
     fixed = {"IPAMConfig": {"IPv4Address": address}} if address else {}
     return {"EndpointsConfig": {network: {"Aliases": list(aliases), **fixed}}}
 
 
-def _bounded(bounds: Bounds) -> dict[str, Any]:
+def _confinement_config(bounds: ContainerLimits) -> dict[str, Any]:
     """The host settings that confine a container and end its log."""
     limits = {
         **({"Memory": memory_bytes(bounds.memory)} if bounds.memory else {}),
@@ -187,7 +231,7 @@ def _bounded(bounds: Bounds) -> dict[str, Any]:
     }
 
 
-def _data(volume: str, labels: Mapping[str, str]) -> dict[str, Any]:
+def _data_mount(volume: str, labels: Mapping[str, str]) -> dict[str, Any]:
     """The volume. Should it vanish now, the engine makes it anew: with our labels."""
     return {
         "Type": "volume",
@@ -197,7 +241,7 @@ def _data(volume: str, labels: Mapping[str, str]) -> dict[str, Any]:
     }
 
 
-def _check_names(launch: Launch) -> None:
+def _check_names(launch: LaunchSpec) -> None:
     _check_network(launch.network)
     if not _NAME.fullmatch(launch.volume):
         raise BackendError(
@@ -210,7 +254,7 @@ def _check_names(launch: Launch) -> None:
 
 
 def _check_network(network: str) -> None:
-    if network in _NOT_NETWORKS or not _NAME.fullmatch(network):
+    if network in _NETWORK_MODES or not _NAME.fullmatch(network):
         raise BackendError(
             say(
                 "Members cannot run on the network “{network}”.",

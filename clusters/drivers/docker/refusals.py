@@ -13,8 +13,10 @@ import docker.errors
 from clusters.core.errors import BackendError
 from clusters.core.text import NOTHING, Text, quote, say
 
-_DISK_FULL = say("Free up disk space. To see what uses it, run: docker system df")
-_PORT_IN_USE = say("Stop the program that uses the port, or choose other ports.")
+_DISK_FULL_ADVICE = say(
+    "Free up disk space. To see what uses it, run: docker system df"
+)
+_PORT_IN_USE_ADVICE = say("Stop the program that uses the port, or choose other ports.")
 
 # The end of a published port that is on the engine's machine. Engine 28 writes the end
 # inside the container behind it; older ones leave the brackets of an IPv6 address out.
@@ -25,7 +27,7 @@ _PUBLISHED = (
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Refusal:
+class ErrorPattern:
     """One thing that Docker says. Named groups of `pattern` are values of `text`."""
 
     pattern: str
@@ -43,34 +45,34 @@ class Refusal:
         return BackendError(text, code=self.code, advice=self.advice)
 
 
-DISK_FULL = Refusal(
+DISK_FULL = ErrorPattern(
     pattern=r"no space left on device",
     code="disk_full",
     text=say("The disk of the Docker engine is full."),
-    advice=_DISK_FULL,
+    advice=_DISK_FULL_ADVICE,
 )
 
-_OBJECTS = (
+_ERROR_PATTERNS = (
     DISK_FULL,
-    Refusal(
+    ErrorPattern(
         pattern=rf"{_PUBLISHED}(?:port is already allocated|address already in use)",
         code="port_in_use",
         text=say("Port {port} of {address} is already in use.", port=0, address=""),
-        advice=_PORT_IN_USE,
+        advice=_PORT_IN_USE_ADVICE,
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"failed to listen on tcp socket: address already in use",
         code="port_in_use",
         text=say("One of the container's ports is already in use on the engine."),
-        advice=_PORT_IN_USE,
+        advice=_PORT_IN_USE_ADVICE,
     ),
-    Refusal(
+    ErrorPattern(
         pattern=rf"{_PUBLISHED}cannot assign requested address",
         code="address_not_here",
         text=say("{address} is not an address of the engine's machine.", address=""),
         advice=say("Choose a bind address of that machine, such as 127.0.0.1."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"name \"?/?(?P<name>[\w.-]+)\"? (?:is already in use|already exists)",
         code="name_taken",
         text=say("The name {name} is already in use on the engine.", name=""),
@@ -79,13 +81,13 @@ _OBJECTS = (
             "cluster name."
         ),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"no such image: (?P<reference>\S+)",
         code="image_not_found",
         text=say("The engine does not have the image {reference}.", reference=""),
         advice=say("Pull the image, or choose one that the engine has."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"pool overlaps with other one",
         code="subnet_taken",
         text=say("The subnet overlaps with another network of the engine."),
@@ -94,19 +96,19 @@ _OBJECTS = (
             "run: docker network ls"
         ),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"invalid subnet|netip\.ParsePrefix",
         code="subnet_invalid",
         text=say("The engine rejected the subnet: {words}"),
         advice=say("Use the form 10.1.2.0/24."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"(?:^|networking: )address already in use$",
         code="address_taken",
         text=say("Another container on the network already uses this fixed address."),
         advice=say("Choose other addresses, or remove that container."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"does not belong to any of this network's"
         r"|no configured subnet|networks with user configured subnets",
         code="address_not_on_network",
@@ -116,13 +118,13 @@ _OBJECTS = (
             "been created with --subnet."
         ),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"no available IPv\d addresses on this network",
         code="network_full",
         text=say("The network has no free address left for another container."),
         advice=say("Remove containers from it, or use a network with a larger subnet."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"non-overlapping|address pools have been fully subnetted",
         code="network_addresses_exhausted",
         text=say("The engine has no free subnet left for another network."),
@@ -131,31 +133,31 @@ _OBJECTS = (
             "default-address-pools in the engine's daemon.json."
         ),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"\"/usr/local/bin/etcd\": (?:stat|permission|no such|executable)",
         code="image_without_etcd",
         text=say("The image has no executable /usr/local/bin/etcd."),
         advice=say("Use the official etcd image, or an image with the same layout."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"network (?P<name>[\w.-]+) not found",
         code="network_missing",
         text=say("The network {name} does not exist on the engine.", name=""),
         advice=say("It was removed outside the panel. Try again."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"no such container: (?P<name>[\w.-]+)",
         code="instance_missing",
         text=say("The container {name} does not exist on the engine.", name=""),
         advice=say("It was removed outside the panel. Try again."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"volume is in use",
         code="volume_in_use",
         text=say("The volume is still in use by a container: {words}"),
         advice=say("Remove that container first if it is no longer needed."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"has active endpoints",
         code="network_in_use",
         text=say("Containers are still connected to the network: {words}"),
@@ -164,20 +166,20 @@ _OBJECTS = (
 )
 
 
-def words_of(error: docker.errors.DockerException) -> str:
+def get_error_message(error: docker.errors.DockerException) -> str:
     """What the engine itself said, without the SDK's preface."""
     explanation = getattr(error, "explanation", None)
     return " ".join(str(explanation or error).split())
 
 
-def first_that_fits(refusals: Iterable[Refusal], words: str) -> BackendError | None:
+def match_error(refusals: Iterable[ErrorPattern], words: str) -> BackendError | None:
     return next((e for r in refusals if (e := r.match(words)) is not None), None)
 
 
-def refused(error: docker.errors.DockerException) -> BackendError:
+def translate_api_error(error: docker.errors.DockerException) -> BackendError:
     """The error for an answer of the engine that is a refusal."""
-    words = words_of(error)
-    known = first_that_fits(_OBJECTS, words)
+    words = get_error_message(error)
+    known = match_error(_ERROR_PATTERNS, words)
     if known is not None:
         return known
     return BackendError(

@@ -2,17 +2,17 @@
 
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
-from clusters.drivers.docker.refusals import DISK_FULL, Refusal, first_that_fits
+from clusters.drivers.docker.refusals import DISK_FULL, ErrorPattern, match_error
 
-_REFUSALS = (
+_ERROR_PATTERNS = (
     DISK_FULL,
-    Refusal(
+    ErrorPattern(
         pattern=r"toomanyrequests|too many requests|rate limit",
         code="pull_rate_limited",
         text=say("The registry's pull limit is reached: {words}"),
         advice=say("Wait, log in with docker login, or use a mirror."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"unauthorized|authentication required|no basic auth|denied|forbidden"
         r"|authorization failed",
         code="pull_denied",
@@ -22,13 +22,13 @@ _REFUSALS = (
             "panel: docker login"
         ),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"no match(?:ing manifest)? for|does not match the specified platform",
         code="image_wrong_platform",
         text=say("The image is not available for this engine's processor: {words}"),
         advice=say("Choose an image for this processor."),
     ),
-    Refusal(
+    ErrorPattern(
         pattern=r"connection refused|no such host|server misbehaving|network is unreach"
         r"|no route to host|i/o timeout|timeout|deadline exceeded|\btls:|x509"
         r"|certificate|HTTP response to HTTPS client|connection reset|\bEOF\b"
@@ -43,15 +43,15 @@ _REFUSALS = (
 )
 
 
-_MISSING = ("manifest unknown", "name unknown", "not found", "no such image")
+_NOT_FOUND_MESSAGES = ("manifest unknown", "name unknown", "not found", "no such image")
 
 
-def pull_refused(words: str, reference: str) -> BackendError:
+def translate_pull_error(words: str, reference: str) -> BackendError:
     """The error for a pull that the engine gave up."""
-    known = first_that_fits(_REFUSALS, words)
+    known = match_error(_ERROR_PATTERNS, words)
     if known is not None:
         return known
-    if any(sign in words.lower() for sign in _MISSING):
+    if any(sign in words.lower() for sign in _NOT_FOUND_MESSAGES):
         return BackendError(
             say("The image {reference} does not exist.", reference=reference),
             code="image_not_found",

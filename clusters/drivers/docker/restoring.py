@@ -16,64 +16,68 @@ from clusters.core.releases import known_version
 from clusters.core.revisions import FIRST_ETCDUTL
 from clusters.drivers.base import (
     STOP_SECONDS,
-    Progress,
-    Rescued,
-    Rescuing,
-    Restored,
-    Restoring,
-    Stop,
+    OfflineDatabase,
+    OfflineSnapshotSpec,
+    ProgressCallback,
+    RestoredState,
+    StopCheck,
+    VolumeRestoreSpec,
 )
 from clusters.drivers.docker import archives, data_directory, recipe
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.etcdctl import Etcdctl
-from clusters.drivers.docker.looking import Looking
+from clusters.drivers.docker.looking import DockerInspector
 from clusters.drivers.restoring import (
-    DATABASE,
+    DATABASE_PATH,
     START_SECONDS,
-    copy_did_not_start,
-    cut_off,
-    login_of_its_time,
-    not_restored,
-    silent_trial,
+    copy_start_error,
+    explain_snapshot_credentials,
+    restore_failed_error,
+    restore_stopped_error,
+    verification_failed_error,
 )
 from clusters.etcd import wal
 
-_LOOK_SECONDS = 0.1
+_POLL_SECONDS = 0.1
 
 
-class Restoration(Looking):
+class RestoreMixin(DockerInspector):
     """The verbs of the Docker driver about snapshots."""
 
-    def restore_volume(self, asked: Restoring, progress: Progress, stop: Stop) -> None:
+    def restore_volume(
+        self, asked: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         """Only a container that ended without an error proves a restore, so a volume
         that is there already is made anew."""
         name = f"{asked.volume}-restore"
         with self._engine.use_client() as client:
             _remove(client, name, asked.volume)
             client.create_volume(asked.volume, labels=dict(asked.labels))
-            made = _create(client, recipe.restoring(asked), name)
+            made = _create(client, recipe.build_restore_body(asked), name)
             try:
-                packed = archives.streamed(
-                    recipe.SNAPSHOT, asked.snapshot, progress, stop
+                packed = archives.pack_stream(
+                    recipe.SNAPSHOT_FILE, asked.snapshot, progress, stop
                 )
-                client.put_archive(made, recipe.SNAPSHOTS, packed)
+                client.put_archive(made, recipe.SNAPSHOT_DIR, packed)
                 client.start(made)
-                _await_end(client, made, stop)
+                _wait_for_exit(client, made, stop)
             finally:
                 _remove(client, made)
 
-    def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
+    def try_snapshot(
+        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+    ) -> RestoredState:
         name = f"{asked.volume}-member"
         with self._engine.use_client() as client:
             _remove(client, name)
             try:
                 self.restore_volume(asked, lambda _: None, stop)
-                made = _create(client, recipe.trial(asked), name)
+                made = _create(client, recipe.build_verification_body(asked), name)
                 client.start(made)
                 etcdctl = Etcdctl(client, made, asked.login)
-                with login_of_its_time():
-                    _await_writes(client, made, etcdctl, stop)
-                    return _asked(etcdctl, revision)
+                with explain_snapshot_credentials():
+                    _wait_until_writable(client, made, etcdctl, stop)
+                    return _read_state(etcdctl, revision)
             finally:
                 _remove(client, name, asked.volume)
 
@@ -81,44 +85,54 @@ class Restoration(Looking):
         versions = ((text, known_version(text)) for text in self.facts().versions)
         return tuple(text for text, v in versions if v and v >= FIRST_ETCDUTL)
 
-    def wal_position(self, asked: Rescuing) -> wal.Position | None:
+    def wal_position(self, asked: OfflineSnapshotSpec) -> wal.Position | None:
         copy = f"{asked.volume}-rescue"
-        names = _rescuers(copy)
+        names = _offline_container_names(copy)
         with self._engine.use_client() as client:
             _remove_all(client, names, copy)
-            holder = _create(client, recipe.holder(asked, asked.volume), names[0])
+            holder = _create(
+                client, recipe.build_volume_access_body(asked, asked.volume), names[0]
+            )
             try:
                 return data_directory.wal_position(client, holder)
             finally:
                 _remove(client, holder)
 
     @contextmanager
-    def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:
+    def rescued(
+        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+    ) -> Iterator[OfflineDatabase]:
         """The copy passes through the panel, for engines copy no volumes."""
         copy = f"{asked.volume}-rescue"
-        names = _rescuers(copy)
+        names = _offline_container_names(copy)
         with self._engine.use_client() as client:
             _remove_all(client, names, copy)
             try:
-                old = _create(client, recipe.holder(asked, asked.volume), names[0])
+                old = _create(
+                    client,
+                    recipe.build_volume_access_body(asked, asked.volume),
+                    names[0],
+                )
                 client.create_volume(copy, labels=dict(asked.labels))
-                made = _create(client, recipe.survivor(asked, copy), names[2])
+                made = _create(
+                    client, recipe.build_offline_member_body(asked, copy), names[2]
+                )
                 data_directory.copy_committed(client, old, made, stop)
                 client.start(made)
-                if not _becomes_ready(client, made, stop):
-                    raise copy_did_not_start(_log(client, made))
+                if not _wait_until_ready(client, made, stop):
+                    raise copy_start_error(_read_log(client, made))
                 client.stop_container(made, STOP_SECONDS)  # flushes the database
-                pieces, _ = client.get_archive(made, f"{DATA_DIR}/{DATABASE}")
+                pieces, _ = client.get_archive(made, f"{DATA_DIR}/{DATABASE_PATH}")
                 data_directory.download(pieces, scratch)
             finally:
                 _remove_all(client, names, copy)
-        yield Rescued(database=scratch)
+        yield OfflineDatabase(database=scratch)
 
 
-def remove_work(client: Client, volume: str) -> bool:
+def remove_temporary_containers(client: Client, volume: str) -> bool:
     """Remove containers that only worked on a volume; False when there are none."""
     rescue = f"{volume}-rescue"
-    names = (*_rescuers(rescue), f"{volume}-restore")
+    names = (*_offline_container_names(rescue), f"{volume}-restore")
     listed = client.containers(all=True, filters={"volume": volume})
     there = {name.lstrip("/") for seen in listed for name in seen["Names"]}
     if there.isdisjoint(names):
@@ -127,13 +141,13 @@ def remove_work(client: Client, volume: str) -> bool:
     return True
 
 
-def _rescuers(copy: str) -> tuple[str, ...]:
+def _offline_container_names(copy: str) -> tuple[str, ...]:
     """Container names; only earlier versions of the panel created `-to`."""
     return (f"{copy}-from", f"{copy}-to", f"{copy}-member")
 
 
 def _remove_all(client: Client, containers: Sequence[str], volume: str) -> None:
-    """The first container goes last: `remove_work` finds the rest by it."""
+    """The first container goes last: `remove_temporary_containers` finds the rest by it."""
     first, *others, last = containers
     for name in others:
         _remove(client, name)
@@ -157,51 +171,53 @@ def _remove(client: Client, container: str, *volumes: str) -> None:
             client.remove_volume(volume)
 
 
-def _await_end(client: Client, made: str, stop: Stop) -> None:
+def _wait_for_exit(client: Client, made: str, stop: StopCheck) -> None:
     while (state := client.inspect_container(made)["State"])["Running"]:
         if stop():
-            raise cut_off()
-        threading.Event().wait(_LOOK_SECONDS)
+            raise restore_stopped_error()
+        threading.Event().wait(_POLL_SECONDS)
     if state["ExitCode"]:
-        raise not_restored(_log(client, made))
+        raise restore_failed_error(_read_log(client, made))
 
 
-def _log(client: Client, container: str) -> list[str]:
+def _read_log(client: Client, container: str) -> list[str]:
     said: bytes = client.logs(container, tail=LINES_TO_READ)
     return said.decode(errors="replace").splitlines()
 
 
-def _becomes_ready(client: Client, made: str, stop: Stop) -> bool:
+def _wait_until_ready(client: Client, made: str, stop: StopCheck) -> bool:
     """etcd answers clients only after it has applied its WAL and elected a leader."""
     ends = time.monotonic() + START_SECONDS
     while not Etcdctl(client, made, None).is_responding():
         if stop():
-            raise cut_off()
+            raise restore_stopped_error()
         is_over = not client.inspect_container(made)["State"]["Running"]
         if is_over or time.monotonic() > ends:
             return False
-        threading.Event().wait(_LOOK_SECONDS)
+        threading.Event().wait(_POLL_SECONDS)
     return True
 
 
-def _await_writes(client: Client, made: str, etcdctl: Etcdctl, stop: Stop) -> None:
+def _wait_until_writable(
+    client: Client, made: str, etcdctl: Etcdctl, stop: StopCheck
+) -> None:
     """Partly restored data accepts no write. Alarms stored in the snapshot would refuse
     it too, so they are disarmed first."""
-    if not _becomes_ready(client, made, stop):
-        raise silent_trial()
+    if not _wait_until_ready(client, made, stop):
+        raise verification_failed_error()
     etcdctl.run("alarm", "disarm")
     if etcdctl.run("lease", "grant", "1")[0]:
-        raise silent_trial()
+        raise verification_failed_error()
 
 
-def _asked(etcdctl: Etcdctl, revision: int) -> Restored:
+def _read_state(etcdctl: Etcdctl, revision: int) -> RestoredState:
     whole = ("get", "", "--from-key", "--keys-only", "--limit=1", f"--rev={revision}")
     counted = etcdctl.run_json(*whole)
     # Before 3.5.10, etcd hashes a compacted latest revision only if asked for 0.
     at = 0 if counted["header"]["revision"] == revision else revision
     hashed = etcdctl.run_json("endpoint", "hashkv", f"--rev={at}")
     known = hashed[0]["HashKV"]
-    return Restored(
+    return RestoredState(
         revision=counted["header"]["revision"],
         keys=counted.get("count", 0),
         hash_kv=known.get("hash", 0),

@@ -6,11 +6,11 @@ from typing import Any
 
 from clusters.core.images import split_reference
 from clusters.core.observed import (
-    ImageSeen,
-    InstanceSeen,
-    ObjectSeen,
+    ObservedImage,
+    ObservedInstance,
+    ObservedObject,
+    ObservedVolume,
     RunState,
-    VolumeSeen,
 )
 
 # A paused container still holds its ports and its data, so it counts as running; a
@@ -25,13 +25,13 @@ _NEVER = "0001-01-01T00:00:00Z"
 _EXIT_CODE = re.compile(r"\((-?\d+)\)")
 
 
-def network_seen(network: Mapping[str, Any]) -> ObjectSeen:
-    return ObjectSeen(
+def parse_network(network: Mapping[str, Any]) -> ObservedObject:
+    return ObservedObject(
         id=network["Id"], name=network["Name"], labels=network.get("Labels") or {}
     )
 
 
-def subnets_of(network: Mapping[str, Any]) -> Iterator[str]:
+def iter_subnets(network: Mapping[str, Any]) -> Iterator[str]:
     """Its IPv4 subnets; the engine's own modes of network have none."""
     for pool in (network.get("IPAM") or {}).get("Config") or ():
         subnet = str(pool.get("Subnet", ""))
@@ -53,21 +53,21 @@ def first_address(container: Mapping[str, Any], port: int) -> str:
     return next((f"{address}:{port}" for address in addresses if address), "")
 
 
-def volume_seen(volume: Mapping[str, Any]) -> VolumeSeen:
+def parse_volume(volume: Mapping[str, Any]) -> ObservedVolume:
     """A volume has no id but its name."""
-    return VolumeSeen(
+    return ObservedVolume(
         id=volume["Name"], name=volume["Name"], labels=volume.get("Labels") or {}
     )
 
 
-def instance_seen(container: Mapping[str, Any]) -> InstanceSeen:
+def parse_inspected_container(container: Mapping[str, Any]) -> ObservedInstance:
     """A container that was inspected."""
     state = container["State"]
     run_state = _STATES.get(state["Status"], RunState.EXITED)
     ended = run_state in {RunState.EXITED, RunState.RESTARTING}
     started_at = state.get("StartedAt", "")
     policy = container["HostConfig"].get("RestartPolicy") or {}
-    return InstanceSeen(
+    return ObservedInstance(
         id=container["Id"],
         name=container["Name"].removeprefix("/"),
         labels=container["Config"].get("Labels") or {},
@@ -82,13 +82,13 @@ def instance_seen(container: Mapping[str, Any]) -> InstanceSeen:
     )
 
 
-def instance_listed(container: Mapping[str, Any]) -> InstanceSeen:
+def parse_listed_container(container: Mapping[str, Any]) -> ObservedInstance:
     """A container of a list, which tells neither start nor restarts nor policy."""
     run_state = _STATES.get(container["State"], RunState.EXITED)
     code = _EXIT_CODE.search(container.get("Status", ""))
     ended = run_state in {RunState.EXITED, RunState.RESTARTING}
     settings = container.get("NetworkSettings") or {}
-    return InstanceSeen(
+    return ObservedInstance(
         id=container["Id"],
         name=listed_name(container),
         labels=container.get("Labels") or {},
@@ -104,24 +104,24 @@ def listed_name(container: Mapping[str, Any]) -> str:
     return str(names[0]).removeprefix("/")
 
 
-def image_seen(image: Mapping[str, Any], reference: str) -> ImageSeen:
+def parse_image(image: Mapping[str, Any], reference: str) -> ObservedImage:
     """Pinned by the digest that its repository knows, or else by its own id."""
     parts = split_reference(reference)
-    repository = familiar(parts[0]) if parts else ""
+    repository = normalize_repository(parts[0]) if parts else ""
     digests = image.get("RepoDigests") or ()
     pinned = (d for d in digests if d.partition("@")[0] == repository)
-    return ImageSeen(
+    return ObservedImage(
         id=image["Id"], reference=reference, pinned=next(pinned, image["Id"])
     )
 
 
-def familiar(name: str) -> str:
+def normalize_repository(name: str) -> str:
     """The name of a repository as engines print it: docker.io is left out."""
     for prefix in ("docker.io/", "index.docker.io/"):
         name = name.removeprefix(prefix)
     return name.removeprefix("library/")
 
 
-def tags_of(images: list[Mapping[str, Any]]) -> tuple[str, ...]:
+def list_tags(images: list[Mapping[str, Any]]) -> tuple[str, ...]:
     """Every reference by name and tag, sorted."""
     return tuple(sorted({tag for image in images for tag in image["RepoTags"] or ()}))

@@ -6,16 +6,16 @@ import docker.errors
 
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.drivers.base import Service
+from clusters.drivers.base import ServiceSpec
 from clusters.drivers.docker import archives, recipe
-from clusters.drivers.docker.looking import Looking
+from clusters.drivers.docker.looking import DockerInspector
 
 
-class Services(Looking):
+class ServiceMixin(DockerInspector):
     """Helpers of clusters, such as DNS servers."""
 
-    def create_service(self, service: Service) -> None:
-        body = recipe.service(service)
+    def create_service(self, service: ServiceSpec) -> None:
+        body = recipe.build_service_body(service)
         with self._engine.use_client() as client:
             try:
                 client.create_container_from_config(  # type: ignore[no-untyped-call]
@@ -35,6 +35,6 @@ class Services(Looking):
     def start_service(self, instance_id: str, files: Mapping[str, str]) -> None:
         """What was put before is put again: whether all of it was, nobody can tell."""
         with self._engine.use_client() as client:
-            for folder, archive in archives.by_folder(files).items():
+            for folder, archive in archives.pack_by_folder(files).items():
                 client.put_archive(instance_id, folder, archive)
             client.start(instance_id)

@@ -14,11 +14,11 @@ from clusters.core.errors import BackendError
 from clusters.core.text import Value, say
 from clusters.drivers.docker.contexts import Context
 
-_AUTHORITY = "ca.pem"
-_CLIENT = ("cert.pem", "key.pem")
+_CA_FILE = "ca.pem"
+_CLIENT_FILES = ("cert.pem", "key.pem")
 
 
-def check(
+def validate_certificates(
     url: Value, folder: Path | None, context: Context | None, *, is_near: bool
 ) -> None:
     """Raise when an engine cannot be reached safely with what is in the folder.
@@ -26,15 +26,15 @@ def check(
     A context may leave the authority to the machine. Without a certificate of the
     client the engine decides.
     """
-    if context and context.skips_verify and not _is_there(folder, _AUTHORITY):
-        raise _unverified(url, context)
+    if context and context.skips_verify and not _files_exist(folder, _CA_FILE):
+        raise _unverified_error(url, context)
     if folder is None:
         if is_near:
             return
-        raise _without(url, context)
-    needs_authority = context is None or _is_there(folder, _AUTHORITY)
-    needs_client = any(_is_there(folder, name) for name in _CLIENT)
-    needed = (_AUTHORITY,) * needs_authority + _CLIENT * needs_client
+        raise _no_tls_error(url, context)
+    needs_authority = context is None or _files_exist(folder, _CA_FILE)
+    needs_client = any(_files_exist(folder, name) for name in _CLIENT_FILES)
+    needed = (_CA_FILE,) * needs_authority + _CLIENT_FILES * needs_client
     missing = [name for name in needed if not os.access(folder / name, os.R_OK)]
     if missing:
         raise BackendError(
@@ -53,31 +53,31 @@ def check(
         )
 
 
-def configuration(folder: Path) -> docker.tls.TLSConfig:
+def build_tls_config(folder: Path) -> docker.tls.TLSConfig:
     """The same for the SDK; without an authority the machine says whom to trust."""
-    authority = str(folder / _AUTHORITY)
-    if not _is_there(folder, _AUTHORITY):
+    authority = str(folder / _CA_FILE)
+    if not _files_exist(folder, _CA_FILE):
         authority = ssl.get_default_verify_paths().cafile or ""
-    cert, key = (str(folder / name) for name in _CLIENT)
+    cert, key = (str(folder / name) for name in _CLIENT_FILES)
     return docker.tls.TLSConfig(
-        client_cert=(cert, key) if has_client(folder) else None,
+        client_cert=(cert, key) if has_client_certificate(folder) else None,
         ca_cert=authority or None,
         verify=True,
     )
 
 
-def has_client(folder: Path) -> bool:
+def has_client_certificate(folder: Path) -> bool:
     """Whether the folder says who the panel is."""
-    return _is_there(folder, *_CLIENT)
+    return _files_exist(folder, *_CLIENT_FILES)
 
 
-def _is_there(folder: Path | None, *names: str) -> bool:
+def _files_exist(folder: Path | None, *names: str) -> bool:
     return folder is not None and all(
         os.access(folder / name, os.F_OK) for name in names
     )
 
 
-def _without(url: Value, context: Context | None) -> BackendError:
+def _no_tls_error(url: Value, context: Context | None) -> BackendError:
     advice = say(
         "Enable TLS on the engine and set DOCKER_CERT_PATH to the folder with ca.pem, "
         "cert.pem and key.pem, or use ssh://."
@@ -97,7 +97,7 @@ def _without(url: Value, context: Context | None) -> BackendError:
     )
 
 
-def _unverified(url: Value, context: Context) -> BackendError:
+def _unverified_error(url: Value, context: Context) -> BackendError:
     return BackendError(
         say(
             "The certificate of {url} would not be verified: the context has "

@@ -5,36 +5,38 @@ import os
 import pwd
 import ssl
 
-from clusters.core.causes import causes_of
+from clusters.core.causes import iter_causes
 from clusters.core.errors import Unavailable
 from clusters.core.text import Text, quote, say
 from clusters.drivers.docker import tls
 from clusters.drivers.docker.address import EngineAddress
 
-_START = say("Start Docker, for example with: sudo systemctl start docker")
+_START_ADVICE = say("Start Docker, for example with: sudo systemctl start docker")
 
 
-def unreachable(error: BaseException, address: EngineAddress) -> Unavailable:
+def translate_connection_error(
+    error: BaseException, address: EngineAddress
+) -> Unavailable:
     """Read from the chain of causes what the operating system said."""
-    causes = tuple(causes_of(error))
+    causes = tuple(iter_causes(error))
     for cause in causes:
-        if _is_unknown(cause, address):
-            return _client_unknown(address)
+        if _lacks_client_certificate(cause, address):
+            return _client_certificate_error(address)
         if isinstance(cause, ssl.SSLError):
-            return _tls_failed(cause, address)
-        if isinstance(cause, OSError) and cause.errno in _BY_NUMBER:
-            return _BY_NUMBER[cause.errno](address)
-    if is_silence(error):
-        return too_slow(address)
-    return _silent(address, quote(str(causes[-1]), 200))
+            return _tls_error(cause, address)
+        if isinstance(cause, OSError) and cause.errno in _ERRORS_BY_ERRNO:
+            return _ERRORS_BY_ERRNO[cause.errno](address)
+    if is_timeout(error):
+        return timeout_error(address)
+    return _no_response_error(address, quote(str(causes[-1]), 200))
 
 
-def is_silence(error: BaseException) -> bool:
+def is_timeout(error: BaseException) -> bool:
     """Whether one waited for an answer until one gave up."""
-    return any(isinstance(cause, TimeoutError) for cause in causes_of(error))
+    return any(isinstance(cause, TimeoutError) for cause in iter_causes(error))
 
 
-def too_slow(address: EngineAddress) -> Unavailable:
+def timeout_error(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say("The Docker engine at {url} responds too slowly.", url=address.display_url),
         code="docker_not_answering",
@@ -42,7 +44,7 @@ def too_slow(address: EngineAddress) -> Unavailable:
     )
 
 
-def api_changed(address: EngineAddress, words: str) -> Unavailable:
+def api_changed_error(address: EngineAddress, words: str) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} was just upgraded or replaced: {words}",
@@ -54,7 +56,7 @@ def api_changed(address: EngineAddress, words: str) -> Unavailable:
     )
 
 
-def wants_tls(address: EngineAddress) -> Unavailable:
+def tls_required_error(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} accepts only TLS connections.",
@@ -68,7 +70,7 @@ def wants_tls(address: EngineAddress) -> Unavailable:
     )
 
 
-def not_an_engine(address: EngineAddress) -> Unavailable:
+def not_an_engine_error(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say("The server at {url} is not a Docker engine.", url=address.display_url),
         code="docker_not_an_engine",
@@ -76,7 +78,7 @@ def not_an_engine(address: EngineAddress) -> Unavailable:
     )
 
 
-def engine_changed(address: EngineAddress) -> Unavailable:
+def engine_changed_error(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} is not the same as before.",
@@ -91,7 +93,7 @@ def engine_changed(address: EngineAddress) -> Unavailable:
     )
 
 
-def _absent(address: EngineAddress) -> Unavailable:
+def _socket_missing_error(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The Docker socket {path} does not exist.",
@@ -104,8 +106,8 @@ def _absent(address: EngineAddress) -> Unavailable:
     )
 
 
-def _forbidden(address: EngineAddress) -> Unavailable:
-    user = _user()
+def _permission_error(address: EngineAddress) -> Unavailable:
+    user = _current_user()
     return Unavailable(
         say(
             "{user} has no permission to use the Docker socket {path}.",
@@ -121,7 +123,7 @@ def _forbidden(address: EngineAddress) -> Unavailable:
     )
 
 
-def _refused(address: EngineAddress) -> Unavailable:
+def _connection_refused_error(address: EngineAddress) -> Unavailable:
     if address.socket is not None and not address.socket.is_socket():
         return Unavailable(
             say(
@@ -138,11 +140,11 @@ def _refused(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say("No Docker engine is listening at {url}.", url=address.display_url),
         code="docker_not_answering",
-        advice=_START,
+        advice=_START_ADVICE,
     )
 
 
-def _silent(address: EngineAddress, words: Text) -> Unavailable:
+def _no_response_error(address: EngineAddress, words: Text) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} does not answer: {words}",
@@ -150,13 +152,13 @@ def _silent(address: EngineAddress, words: Text) -> Unavailable:
             words=words,
         ),
         code="docker_not_answering",
-        advice=_START,
+        advice=_START_ADVICE,
     )
 
 
-def _is_unknown(error: BaseException, address: EngineAddress) -> bool:
+def _lacks_client_certificate(error: BaseException, address: EngineAddress) -> bool:
     """Whether the engine hung up on a panel that did not say who it is."""
-    if address.certificates is None or tls.has_client(address.certificates):
+    if address.certificates is None or tls.has_client_certificate(address.certificates):
         return False
     is_refusal = isinstance(error, ssl.SSLError | ConnectionError)
     return is_refusal and not isinstance(
@@ -164,7 +166,7 @@ def _is_unknown(error: BaseException, address: EngineAddress) -> bool:
     )
 
 
-def _client_unknown(address: EngineAddress) -> Unavailable:
+def _client_certificate_error(address: EngineAddress) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} closed the connection. The panel had no "
@@ -181,7 +183,7 @@ def _client_unknown(address: EngineAddress) -> Unavailable:
     )
 
 
-def _tls_failed(error: ssl.SSLError, address: EngineAddress) -> Unavailable:
+def _tls_error(error: ssl.SSLError, address: EngineAddress) -> Unavailable:
     if error.reason == "WRONG_VERSION_NUMBER":
         return Unavailable(
             say("The server at {url} does not use TLS.", url=address.display_url),
@@ -206,17 +208,17 @@ def _tls_failed(error: ssl.SSLError, address: EngineAddress) -> Unavailable:
     )
 
 
-def _user() -> str:
+def _current_user() -> str:
     try:
         return pwd.getpwuid(os.geteuid()).pw_name
     except KeyError:  # a number without a name, as in some containers
         return f"uid {os.geteuid()}"
 
 
-_BY_NUMBER = {
-    errno.ENOENT: _absent,
-    errno.ENOTDIR: _absent,
-    errno.EACCES: _forbidden,
-    errno.EPERM: _forbidden,
-    errno.ECONNREFUSED: _refused,
+_ERRORS_BY_ERRNO = {
+    errno.ENOENT: _socket_missing_error,
+    errno.ENOTDIR: _socket_missing_error,
+    errno.EACCES: _permission_error,
+    errno.EPERM: _permission_error,
+    errno.ECONNREFUSED: _connection_refused_error,
 }

@@ -18,55 +18,55 @@ from clusters.core.diagnosis import LINES_TO_READ
 from clusters.core.errors import BackendError
 from clusters.core.images import image_version
 from clusters.core.instance_config import InstanceConfig
-from clusters.core.lost import REPLACE
+from clusters.core.lost import REPLACE_ADVICE
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
-    ImageSeen,
-    InstanceSeen,
-    ObjectSeen,
+    ObservedImage,
+    ObservedInstance,
+    ObservedObject,
+    ObservedVolume,
     RunState,
-    VolumeSeen,
 )
 from clusters.core.releases import Version
 from clusters.core.text import say
-from clusters.disk import free_disk_space, refusals_told
+from clusters.disk import free_disk_space, translate_os_errors
 from clusters.drivers.base import (
     STOP_SECONDS,
-    Launch,
-    Progress,
-    Rescued,
-    Rescuing,
-    Restored,
-    Restoring,
-    Stop,
+    LaunchSpec,
+    OfflineDatabase,
+    OfflineSnapshotSpec,
+    ProgressCallback,
+    RestoredState,
+    StopCheck,
+    VolumeRestoreSpec,
 )
 from clusters.drivers.ports import taken_ports
 from clusters.drivers.process import control, data_directory, restoring
-from clusters.drivers.process.binaries import Binary, find_binaries, searched
-from clusters.drivers.process.config import config_of
-from clusters.drivers.process.folders import Folders
-from clusters.drivers.process.held import volume_at
-from clusters.drivers.process.logs import last_lines, log_flags, put_aside_output
+from clusters.drivers.process.binaries import Binary, find_binaries, format_search_path
+from clusters.drivers.process.config import parse_instance_config
+from clusters.drivers.process.folders import FolderStore
+from clusters.drivers.process.held import inspect_volume
+from clusters.drivers.process.logs import last_lines, log_flags, rotate_output
 from clusters.drivers.process.moved import (
-    DATA,
-    VOLUMES,
-    check_no_original,
-    flags_now,
-    move,
+    DATA_FOLDER,
+    VOLUMES_FOLDER,
+    check_original_stopped,
+    detect_move,
+    relocate_flags,
 )
-from clusters.drivers.process.releases import Releases
+from clusters.drivers.process.releases import ReleaseCache
 from clusters.drivers.restoring import (
-    DATABASE,
-    FORGET_OTHERS,
-    copy_did_not_start,
-    login_of_its_time,
-    silent_trial,
+    DATABASE_PATH,
+    FORCE_NEW_CLUSTER,
+    copy_start_error,
+    explain_snapshot_credentials,
+    verification_failed_error,
 )
 from clusters.etcd.wal import Position
 
 # Nothing named ETCD_ or LISTEN_: etcd refuses a variable that a flag shadows.
-_PASSED_ON = (
+_INHERITED_VARIABLES = (
     "PATH",
     "HOME",
     "TMPDIR",
@@ -78,8 +78,8 @@ _PASSED_ON = (
     "GOMEMLIMIT",
     "ETCD_UNSUPPORTED_ARCH",
 )
-_FILES = "discovery"
-_OWNER = f"{LABEL}.installation"
+_FILES_FOLDER = "discovery"
+_OWNER_LABEL = f"{LABEL}.installation"
 
 
 class ProcessDriver:
@@ -89,13 +89,13 @@ class ProcessDriver:
         self,
         root: Path,
         extra_dirs: Sequence[Path] = (),
-        releases: Releases | None = None,
+        releases: ReleaseCache | None = None,
     ) -> None:
         self._root = root.absolute()
-        self._releases = releases or Releases(self._root, "")
+        self._releases = releases or ReleaseCache(self._root, "")
         self._extra_dirs = tuple(extra_dirs)
-        self._instances = Folders(self._root / "instances", "launch.json")
-        self._volumes = Folders(self._root / VOLUMES, "volume.json")
+        self._instances = FolderStore(self._root / "instances", "launch.json")
+        self._volumes = FolderStore(self._root / VOLUMES_FOLDER, "volume.json")
 
     def facts(self) -> HostFacts:
         binaries, to_fetch = self._binaries(), self._releases.downloadable_versions()
@@ -105,14 +105,14 @@ class ProcessDriver:
                 code="no_etcd_binary",
                 reason=say(
                     "No working etcd was found in {places}.",
-                    places=searched(self._extra_dirs),
+                    places=format_search_path(self._extra_dirs),
                 ),
                 cure=say(
                     "Install etcd, or set ETCDPANEL_ETCD_DIRS to its folder and "
                     "restart the panel."
                 ),
             )
-        home = _nearest(self._root)
+        home = _nearest_existing(self._root)
         if not (home.is_dir() and os.access(home, os.W_OK | os.X_OK)):
             return HostFacts(
                 usable=False,
@@ -134,7 +134,7 @@ class ProcessDriver:
 
     # What is there
 
-    def find_image(self, reference: str) -> ImageSeen | None:
+    def find_image(self, reference: str) -> ObservedImage | None:
         """The binary of a version, given as `3.6.17` or in the tag of an image.
 
         Who looks for it is about to use it, so a release that was fetched then stays.
@@ -145,35 +145,35 @@ class ProcessDriver:
         binary = self._binary(version)
         if binary is None:
             return None
-        return ImageSeen(
+        return ObservedImage(
             id=str(binary.path), reference=str(binary.version), pinned=str(binary.path)
         )
 
-    def find_volume(self, name: str) -> VolumeSeen | None:
-        with refusals_told(self._root):
+    def find_volume(self, name: str) -> ObservedVolume | None:
+        with translate_os_errors(self._root):
             if not self._volumes.exists(name):
                 self._volumes.finish_removal(name)
                 return None
             labels = self._volumes.read_metadata(name).get("labels", {})
-            return volume_at(self._volumes.path(name), labels)
+            return inspect_volume(self._volumes.path(name), labels)
 
-    def find_instance(self, name: str) -> InstanceSeen | None:
-        with refusals_told(self._root):
+    def find_instance(self, name: str) -> ObservedInstance | None:
+        with translate_os_errors(self._root):
             if not self._instances.exists(name):
                 self._instances.finish_removal(name)
                 return None
             return self._observe_instance(name, self._instances.read_metadata(name))
 
-    def find_all(self, installation: str) -> tuple[InstanceSeen, ...]:
-        with refusals_told(self._root):
-            made = self._instances.with_label(_OWNER, installation)
+    def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
+        with translate_os_errors(self._root):
+            made = self._instances.with_label(_OWNER_LABEL, installation)
             return tuple(self._observe_instance(name, card) for name, card in made)
 
-    def find_volumes(self, installation: str) -> tuple[ObjectSeen, ...]:
-        with refusals_told(self._root):
-            made = self._volumes.with_label(_OWNER, installation)
+    def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
+        with translate_os_errors(self._root):
+            made = self._volumes.with_label(_OWNER_LABEL, installation)
             return tuple(
-                ObjectSeen(id=n, name=n, labels=card["labels"]) for n, card in made
+                ObservedObject(id=n, name=n, labels=card["labels"]) for n, card in made
             )
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
@@ -183,18 +183,20 @@ class ProcessDriver:
         return free_disk_space(self.data_dir(volume))
 
     def data_dir(self, volume: str) -> str:
-        return str(self._volumes.path(volume) / DATA)
+        return str(self._volumes.path(volume) / DATA_FOLDER)
 
     def files_dir(self, name: str) -> str:
-        return str(self._instances.path(name) / _FILES)
+        return str(self._instances.path(name) / _FILES_FOLDER)
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
-        with refusals_told(self._root):
+        with translate_os_errors(self._root):
             return last_lines(self._instances.path(name), lines)
 
     # What changes it
 
-    def pull_image(self, reference: str, progress: Progress, stop: Stop) -> None:
+    def pull_image(
+        self, reference: str, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         """Fetch the release with this version, for all process hosts of the panel."""
         version = Version.parse(reference) or image_version(reference)
         if version is None:
@@ -202,54 +204,73 @@ class ProcessDriver:
         self._releases.fetch(version, progress, stop)
 
     def create_volume(self, name: str, labels: Mapping[str, str]) -> None:
-        with refusals_told(self._root):
-            self._volumes.create(name, {"labels": dict(labels)}, DATA)
+        with translate_os_errors(self._root):
+            self._volumes.create(name, {"labels": dict(labels)}, DATA_FOLDER)
 
-    def restore_volume(self, asked: Restoring, progress: Progress, stop: Stop) -> None:
+    def restore_volume(
+        self, asked: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         """It appears when it is whole, so one that is there already is."""
-        tool = restoring.tool_of(self._binaries())
+        tool = restoring.find_etcdutl(self._binaries())
 
         def fill(draft: Path) -> None:
-            restoring.restore(tool, asked, draft / DATA, progress, stop)
+            restoring.run_restore(tool, asked, draft / DATA_FOLDER, progress, stop)
 
-        with refusals_told(self._root):
+        with translate_os_errors(self._root):
             card = {"labels": dict(asked.labels)}
-            self._volumes.create(asked.volume, card, DATA, fill=fill)
+            self._volumes.create(asked.volume, card, DATA_FOLDER, fill=fill)
 
-    def try_snapshot(self, asked: Restoring, revision: int, stop: Stop) -> Restored:
+    def try_snapshot(
+        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+    ) -> RestoredState:
         binaries = self._binaries()
-        tool, binary = restoring.tool_of(binaries), self._require_binary(asked.version)
+        tool, binary = (
+            restoring.find_etcdutl(binaries),
+            self._require_binary(asked.version),
+        )
 
         def fill(data: Path) -> None:
-            restoring.restore(tool, asked, data, lambda _: None, stop)
+            restoring.run_restore(tool, asked, data, lambda _: None, stop)
 
         folder = self._temporary_member_folder(asked.labels)
-        member = restoring.alone(folder, binary.path, fill, _environment())
-        with refusals_told(self._root), login_of_its_time(), member as endpoint:
-            if not restoring.becomes_ready(endpoint, folder, stop):
-                raise silent_trial()
-            return restoring.told_by(endpoint, asked.login, revision)
+        member = restoring.temporary_member(folder, binary.path, fill, _environment())
+        with (
+            translate_os_errors(self._root),
+            explain_snapshot_credentials(),
+            member as endpoint,
+        ):
+            if not restoring.wait_until_ready(endpoint, folder, stop):
+                raise verification_failed_error()
+            return restoring.read_member_state(endpoint, asked.login, revision)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
-        return tuple(str(b.version) for b in restoring.with_tool(self._binaries()))
+        return tuple(
+            str(b.version) for b in restoring.filter_with_etcdutl(self._binaries())
+        )
 
-    def wal_position(self, asked: Rescuing) -> Position | None:
-        with refusals_told(self._root):
-            return data_directory.wal_position(self._volumes.path(asked.volume) / DATA)
+    def wal_position(self, asked: OfflineSnapshotSpec) -> Position | None:
+        with translate_os_errors(self._root):
+            return data_directory.wal_position(
+                self._volumes.path(asked.volume) / DATA_FOLDER
+            )
 
     @contextmanager
-    def rescued(self, asked: Rescuing, scratch: Path, stop: Stop) -> Iterator[Rescued]:  # noqa: ARG002 (the copy is local)
-        data = self._volumes.path(asked.volume) / DATA
+    def rescued(
+        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+    ) -> Iterator[OfflineDatabase]:  # noqa: ARG002 (the copy is local)
+        data = self._volumes.path(asked.volume) / DATA_FOLDER
         etcd = self._require_binary(asked.version).path
         folder = self._temporary_member_folder(asked.labels)
         fill = partial(data_directory.copy_committed, data)
-        member = restoring.alone(folder, etcd, fill, _environment(), FORGET_OTHERS)
-        with refusals_told(self._root), member as endpoint:
-            if not restoring.becomes_ready(endpoint, folder, stop):
-                raise copy_did_not_start(last_lines(folder, LINES_TO_READ))
-            with control.ended(folder, STOP_SECONDS):
+        member = restoring.temporary_member(
+            folder, etcd, fill, _environment(), FORCE_NEW_CLUSTER
+        )
+        with translate_os_errors(self._root), member as endpoint:
+            if not restoring.wait_until_ready(endpoint, folder, stop):
+                raise copy_start_error(last_lines(folder, LINES_TO_READ))
+            with control.stopped(folder, STOP_SECONDS):
                 """A graceful shutdown flushes the database."""
-            yield Rescued(database=folder / DATA / DATABASE)
+            yield OfflineDatabase(database=folder / DATA_FOLDER / DATABASE_PATH)
 
     def _temporary_member_folder(self, labels: Mapping[str, str]) -> Path:
         """One for each cluster, which runs one operation at a time."""
@@ -267,10 +288,10 @@ class ProcessDriver:
                 code="volume_in_use",
                 advice=say("Remove the member first."),
             )
-        with refusals_told(self._root):
+        with translate_os_errors(self._root):
             self._volumes.remove(name)
 
-    def create_instance(self, launch: Launch) -> None:
+    def create_instance(self, launch: LaunchSpec) -> None:
         binary = self._require_binary(launch.version)
         self._check_volume(launch.volume)
         if launch.name_servers:
@@ -283,15 +304,17 @@ class ProcessDriver:
             "flags": launch.flags,
             "volume": launch.volume,
         }
-        with refusals_told(self._root):
+        with translate_os_errors(self._root):
             # Left by a restore that was killed and is now rolled back.
-            restoring.clear(self._temporary_member_folder(launch.labels))
+            restoring.remove_temporary_member(
+                self._temporary_member_folder(launch.labels)
+            )
             self._instances.create(launch.name, card)
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
         name, _ = self._get_instance(instance_id)
-        with refusals_told(self._root):
-            self._instances.put(name, _FILES, files)
+        with translate_os_errors(self._root):
+            self._instances.put(name, _FILES_FOLDER, files)
 
     def start_instance(self, instance_id: str) -> None:
         """Start it unless it runs; two workers that start it at once start it once."""
@@ -299,19 +322,19 @@ class ProcessDriver:
         binary = self._require_binary(card["version"])
         self._check_volume(card["volume"])
         folder = self._instances.path(name)
-        check_no_original(self._instances, name, self._root)
-        flags = flags_now(card["flags"], self._root)
+        check_original_stopped(self._instances, name, self._root)
+        flags = relocate_flags(card["flags"], self._root)
         argv = [str(binary.path), *flags, *log_flags(binary.version, folder)]
-        with refusals_told(self._root):
-            put_aside_output(folder)
+        with translate_os_errors(self._root):
+            rotate_output(folder)
             control.start(folder, argv, _environment())
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
-        return config_of(self._get_instance(instance_id)[1])
+        return parse_instance_config(self._get_instance(instance_id)[1])
 
     def holds_data(self, instance_id: str) -> bool:
         _, card = self._get_instance(instance_id)
-        return bool(volume_at(self._volumes.path(card["volume"]), {}).holds_data)
+        return bool(inspect_volume(self._volumes.path(card["volume"]), {}).holds_data)
 
     def remove_instance(self, instance_id: str) -> None:
         """End the process and forget it; its data stays."""
@@ -322,14 +345,14 @@ class ProcessDriver:
             folder = self._instances.path(name)
             # Gone in the meantime is as good as removed here.
             gone = suppress(FileNotFoundError)
-            with refusals_told(self._root), gone, control.ended(folder):
+            with translate_os_errors(self._root), gone, control.stopped(folder):
                 self._instances.remove(name)
 
     def stop_instance(self, instance_id: str) -> None:
         name, _ = self._get_instance(instance_id)
         with (
-            refusals_told(self._root),
-            control.ended(self._instances.path(name), STOP_SECONDS),
+            translate_os_errors(self._root),
+            control.stopped(self._instances.path(name), STOP_SECONDS),
         ):
             """It is gone, and its folder stays."""
 
@@ -356,11 +379,11 @@ class ProcessDriver:
 
     def _check_volume(self, name: str) -> None:
         """A member without its data must not start empty: it would break its word."""
-        if not (self._volumes.path(name) / DATA).is_dir():
+        if not (self._volumes.path(name) / DATA_FOLDER).is_dir():
             raise BackendError(
                 say("The data folder of {name} does not exist.", name=name),
                 code="volume_missing",
-                advice=REPLACE,
+                advice=REPLACE_ADVICE,
             )
 
     def _missing_etcd_error(self, version: str) -> BackendError:
@@ -368,7 +391,7 @@ class ProcessDriver:
             say(
                 "etcd {version} was not found in {places}.",
                 version=version,
-                places=searched(self._extra_dirs),
+                places=format_search_path(self._extra_dirs),
             ),
             code="no_etcd_binary",
             advice=say(
@@ -377,13 +400,13 @@ class ProcessDriver:
             ),
         )
 
-    def _observe_instance(self, name: str, card: Mapping[str, Any]) -> InstanceSeen:
-        life = control.look(self._instances.path(name))
+    def _observe_instance(self, name: str, card: Mapping[str, Any]) -> ObservedInstance:
+        life = control.get_status(self._instances.path(name))
         if life.process is not None:
             state = RunState.RUNNING
         else:
             state = RunState.EXITED if life.was_started else RunState.CREATED
-        return InstanceSeen(
+        return ObservedInstance(
             id=card.get("id", ""),
             name=name,
             labels=card.get("labels", {}),
@@ -391,7 +414,7 @@ class ProcessDriver:
             started_at=life.started_at,
             ended_at=life.ended_at,
             exit_code=life.exit_code,
-            moved=move(card.get("flags", ()), self._root),
+            moved=detect_move(card.get("flags", ()), self._root),
         )
 
 
@@ -405,10 +428,10 @@ def _no_name_servers() -> BackendError:
 
 
 def _environment() -> dict[str, str]:
-    return {key: os.environ[key] for key in _PASSED_ON if key in os.environ}
+    return {key: os.environ[key] for key in _INHERITED_VARIABLES if key in os.environ}
 
 
-def _nearest(path: Path) -> Path:
+def _nearest_existing(path: Path) -> Path:
     """The folder itself, or the nearest above it that is there and may be seen."""
     # Path.exists() raises where it may not look.
     return next(p for p in (path, *path.parents) if os.path.exists(p))  # noqa: PTH110

@@ -6,7 +6,7 @@ from typing import Any
 from clusters.core.instance_config import InstanceConfig
 
 
-def config_of(launch: Mapping[str, Any]) -> InstanceConfig:
+def parse_instance_config(launch: Mapping[str, Any]) -> InstanceConfig:
     flags = dict(flag.partition("=")[::2] for flag in launch["flags"])
     address, _, client_port = flags["--listen-client-urls"].rpartition(":")
     return InstanceConfig(

@@ -24,14 +24,19 @@ import psutil
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import say
 from clusters.disk import read_json, write_json
-from clusters.drivers.process.lock import check_current, check_in_time, sole, wait_until
-from clusters.drivers.process.logs import OUTPUT
-from clusters.drivers.process.open_files import let_open_files
+from clusters.drivers.process.lock import (
+    check_lock_current,
+    check_not_preempted,
+    member_lock,
+    wait_until,
+)
+from clusters.drivers.process.logs import OUTPUT_LOG
+from clusters.drivers.process.open_files import raise_open_file_limit
 
 _KILL_SECONDS = 2.0
 _WAITER_SECONDS = 0.2
 _CLOCK_TOLERANCE = 1.0
-_SIGNALLED = 128
+_SIGNAL_EXIT_BASE = 128
 
 # The children of this very process; each has a thread that waits for its end.
 _CHILDREN: dict[int, threading.Thread] = {}
@@ -39,7 +44,7 @@ os.register_at_fork(after_in_child=_CHILDREN.clear)
 
 
 @dataclass(frozen=True, slots=True)
-class Life:
+class ProcessStatus:
     """What is known of the last time a member was started."""
 
     process: psutil.Process | None
@@ -49,21 +54,21 @@ class Life:
     exit_code: int | None = None
 
 
-def look(folder: Path) -> Life:
+def get_status(folder: Path) -> ProcessStatus:
     """Whether the member of this folder runs, by its pid file and its command line."""
     record = read_json(folder / "pid.json")
     argv, pid = record.get("argv"), record.get("pid")
     if not argv:
-        return Life(None, was_started=False)
+        return ProcessStatus(None, was_started=False)
     if pid is None:
-        orphan = _by_command_line(argv, folder)
-        since = _moment(orphan.create_time()) if orphan else ""
-        return Life(orphan, was_started=orphan is not None, started_at=since)
-    process = _living(pid)
-    if process is not None and _is_same(process, record, folder):
-        return Life(process, was_started=True, started_at=record["started_at"])
-    end = _end_of(folder, record)
-    return Life(
+        orphan = _find_by_command_line(argv, folder)
+        since = _format_timestamp(orphan.create_time()) if orphan else ""
+        return ProcessStatus(orphan, was_started=orphan is not None, started_at=since)
+    process = _find_live_process(pid)
+    if process is not None and _is_member_process(process, record, folder):
+        return ProcessStatus(process, was_started=True, started_at=record["started_at"])
+    end = _read_exit_record(folder, record)
+    return ProcessStatus(
         None,
         was_started=True,
         started_at=record["started_at"],
@@ -79,54 +84,54 @@ def last_command(folder: Path) -> list[str]:
 
 def start(folder: Path, argv: Sequence[str], environment: dict[str, str]) -> None:
     """Fork it in a session of its own, unless it runs already."""
-    with sole(folder, unless=lambda: _runs(folder)) as lock:
-        if lock is None or _runs(folder):
+    with member_lock(folder, unless=lambda: _is_running(folder)) as lock:
+        if lock is None or _is_running(folder):
             _adopt(folder)
             return
-        check_in_time(folder, lock)
+        check_not_preempted(folder, lock)
         pid_file = folder / "pid.json"
         write_json(pid_file, {"argv": list(argv)}, durable=False)
-        check_in_time(folder, lock)  # who was frozen until now may be too late
+        check_not_preempted(folder, lock)  # who was frozen until now may be too late
         try:
             process = _fork(folder, argv, environment, lock)
         except OSError:
             pid_file.unlink(missing_ok=True)
             raise
-        let_open_files(process.pid)
-        with _killed_if_late(process):
-            check_current(folder, lock)
+        raise_open_file_limit(process.pid)
+        with _kill_if_preempted(process):
+            check_lock_current(folder, lock)
         started = _start_time(process.pid)
-        _note(folder, argv, process.pid, started)
+        _write_pid_file(folder, argv, process.pid, started)
         waiter = threading.Thread(
-            target=_await_end, args=(process, folder, started), daemon=True
+            target=_record_exit, args=(process, folder, started), daemon=True
         )
         _CHILDREN[process.pid] = waiter
         waiter.start()
 
 
 @contextmanager
-def ended(folder: Path, seconds: float = 0.0) -> Iterator[None]:
+def stopped(folder: Path, seconds: float = 0.0) -> Iterator[None]:
     """End it; inside, it is gone and nobody can start it.
 
     With `seconds` it has so many to end in good order. What is removed has none, as in
     engines: etcd has written whatever it has confirmed, and the last members would wait
     in vain for one that takes over.
     """
-    _end(folder, seconds)
-    with sole(folder):
+    _terminate(folder, seconds)
+    with member_lock(folder):
         # Somebody may have started it once more before the lock was had.
-        _end(folder, seconds)
+        _terminate(folder, seconds)
         yield
 
 
-def _end(folder: Path, seconds: float) -> None:
-    process = look(folder).process
+def _terminate(folder: Path, seconds: float) -> None:
+    process = get_status(folder).process
     if process is None:
         return
     asked = ((signal.SIGTERM, seconds),) if seconds else ()
     for how, patience in (*asked, (signal.SIGKILL, _KILL_SECONDS)):
         _signal_group(process, how)
-        if wait_until(lambda: not _lives(process), patience):
+        if wait_until(lambda: not _is_alive(process), patience):
             return
     raise Unavailable(
         say("Process {pid} does not stop.", pid=process.pid),
@@ -138,7 +143,7 @@ def _end(folder: Path, seconds: float) -> None:
 def _fork(
     folder: Path, argv: Sequence[str], environment: dict[str, str], lock: int
 ) -> subprocess.Popen[bytes]:
-    with (folder / OUTPUT).open("ab") as output:
+    with (folder / OUTPUT_LOG).open("ab") as output:
         return subprocess.Popen(  # noqa: S603 (a list, without a shell)
             argv,
             stdin=subprocess.DEVNULL,
@@ -153,7 +158,7 @@ def _fork(
 
 
 @contextmanager
-def _killed_if_late(process: subprocess.Popen[bytes]) -> Iterator[None]:
+def _kill_if_preempted(process: subprocess.Popen[bytes]) -> Iterator[None]:
     """Stop the new process if this worker was frozen before the fork and another one
     took over."""
     try:
@@ -166,30 +171,34 @@ def _killed_if_late(process: subprocess.Popen[bytes]) -> Iterator[None]:
 
 def _adopt(folder: Path) -> None:
     """Record the PID of a member whose starter was killed before it could."""
-    record, life = read_json(folder / "pid.json"), look(folder)
+    record, life = read_json(folder / "pid.json"), get_status(folder)
     if record.get("pid") is None and life.process is not None:
         process = life.process
-        _note(folder, record["argv"], process.pid, process.create_time())
+        _write_pid_file(folder, record["argv"], process.pid, process.create_time())
 
 
-def _note(folder: Path, argv: Sequence[str], pid: int, started: float) -> None:
+def _write_pid_file(
+    folder: Path, argv: Sequence[str], pid: int, started: float
+) -> None:
     record = {
         "argv": list(argv),
         "pid": pid,
         "started": started,
-        "started_at": _moment(started),
+        "started_at": _format_timestamp(started),
     }
     write_json(folder / "pid.json", record, durable=False)
 
 
-def _await_end(process: subprocess.Popen[bytes], folder: Path, started: float) -> None:
+def _record_exit(
+    process: subprocess.Popen[bytes], folder: Path, started: float
+) -> None:
     """In a thread of the parent: a child that ended does not linger as a zombie."""
     code = process.wait()
     ended = {
         "pid": process.pid,
         "started": started,
-        "code": _as_shells_say(code),
-        "at": _moment(time.time()),
+        "code": _shell_exit_code(code),
+        "at": _format_timestamp(time.time()),
     }
     # The folder may be gone by now, together with the member.
     with suppress(OSError):
@@ -197,7 +206,7 @@ def _await_end(process: subprocess.Popen[bytes], folder: Path, started: float) -
     _CHILDREN.pop(process.pid, None)
 
 
-def _end_of(folder: Path, record: dict[str, Any]) -> dict[str, Any]:
+def _read_exit_record(folder: Path, record: dict[str, Any]) -> dict[str, Any]:
     """How and when this very life ended, if its parent could tell."""
     waiter = _CHILDREN.get(record["pid"])
     if waiter is not None:
@@ -207,20 +216,20 @@ def _end_of(folder: Path, record: dict[str, Any]) -> dict[str, Any]:
     return ended if same else {}
 
 
-def _as_shells_say(code: int) -> int:
+def _shell_exit_code(code: int) -> int:
     """137 for a SIGKILL, as shells and Docker write it."""
-    return _SIGNALLED - code if code < 0 else code
+    return _SIGNAL_EXIT_BASE - code if code < 0 else code
 
 
-def _living(pid: int) -> psutil.Process | None:
+def _find_live_process(pid: int) -> psutil.Process | None:
     try:
         process = psutil.Process(pid)
     except psutil.Error:
         return None
-    return process if _lives(process) else None
+    return process if _is_alive(process) else None
 
 
-def _lives(process: psutil.Process) -> bool:
+def _is_alive(process: psutil.Process) -> bool:
     """A zombie does not: it only waits for its parent to look."""
     try:
         return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
@@ -228,7 +237,9 @@ def _lives(process: psutil.Process) -> bool:
         return False
 
 
-def _is_same(process: psutil.Process, record: dict[str, Any], folder: Path) -> bool:
+def _is_member_process(
+    process: psutil.Process, record: dict[str, Any], folder: Path
+) -> bool:
     """Whether the process of that pid is the member, not a stranger that got its pid.
 
     Its command line names its own data folder, so no other process has the same. The
@@ -242,21 +253,21 @@ def _is_same(process: psutil.Process, record: dict[str, Any], folder: Path) -> b
     except psutil.Error:
         return False
     if argv:
-        return bool(argv == record["argv"]) and not _works_elsewhere(process, folder)
+        return bool(argv == record["argv"]) and not _has_other_cwd(process, folder)
     away: float = abs(process.create_time() - record["started"])
     return away <= _CLOCK_TOLERANCE
 
 
-def _by_command_line(argv: list[str], folder: Path) -> psutil.Process | None:
+def _find_by_command_line(argv: list[str], folder: Path) -> psutil.Process | None:
     for process in psutil.process_iter(["cmdline"]):
-        if process.info["cmdline"] != argv or not _lives(process):
+        if process.info["cmdline"] != argv or not _is_alive(process):
             continue
-        if not _works_elsewhere(process, folder):
+        if not _has_other_cwd(process, folder):
             return process
     return None
 
 
-def _works_elsewhere(process: psutil.Process, folder: Path) -> bool:
+def _has_other_cwd(process: psutil.Process, folder: Path) -> bool:
     """Whether it is the member of another folder, of which this one is a copy.
 
     A member works in its own folder, and goes with it when that is renamed.
@@ -274,7 +285,7 @@ def _start_time(pid: int) -> float:
         return time.time()
 
 
-def _moment(seconds: float) -> str:
+def _format_timestamp(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds")
 
 
@@ -285,7 +296,7 @@ def _signal_group(leader: psutil.Process, how: signal.Signals) -> None:
     except ProcessLookupError:
         return
     except PermissionError as error:  # macOS says so of a zombie too
-        if _lives(leader):
+        if _is_alive(leader):
             raise BackendError(
                 say("Process {pid} belongs to another user.", pid=leader.pid),
                 code="process_not_ours",
@@ -296,5 +307,5 @@ def _signal_group(leader: psutil.Process, how: signal.Signals) -> None:
             ) from error
 
 
-def _runs(folder: Path) -> bool:
-    return look(folder).process is not None
+def _is_running(folder: Path) -> bool:
+    return get_status(folder).process is not None

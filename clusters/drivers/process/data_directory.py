@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from clusters.drivers.base import WRITTEN
+from clusters.drivers.base import WAL_DIR
 from clusters.drivers.restoring import wal_errors
 from clusters.etcd import wal
 
@@ -30,7 +30,7 @@ def copy_committed(data: Path, copy: Path) -> None:
 
 def _newest_segment(data: Path) -> Path | None:
     try:
-        files = list((data / WRITTEN).iterdir())
+        files = list((data / WAL_DIR).iterdir())
     except (FileNotFoundError, NotADirectoryError):
         return None
     return max((f for f in files if wal.SEGMENT.fullmatch(f.name)), default=None)

@@ -17,10 +17,10 @@ from dataclasses import dataclass
 import requests
 import urllib3.exceptions
 
-from clusters.core.causes import causes_of
+from clusters.core.causes import iter_causes
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, quote, say
-from clusters.drivers.base import Stop
+from clusters.drivers.base import StopCheck
 
 STALL_SECONDS = 30.0
 _CONNECT_SECONDS = 5.0
@@ -28,42 +28,42 @@ _CONNECT_SECONDS = 5.0
 _STOP_SECONDS = 0.1
 # The reader waits longer than the stall limit, so that the stall is what is reported.
 _GRACE_SECONDS = 2.0
-_PIECE = 64 * 1024
+_CHUNK_SIZE = 64 * 1024
 # So many pieces wait for a slow disk.
-_WAITING = 64
-_MISSING = 404
-_MOST_QUOTED = 120
+_QUEUE_SIZE = 64
+_NOT_FOUND = 404
+_MAX_QUOTE_LENGTH = 120
 
-_TRY = say(
+_RETRY_ADVICE = say(
     "Check the network of this machine and try again. A mirror can be set in "
     "ETCDPANEL_ETCD_RELEASES."
 )
 
 
-class MissingError(Exception):
+class RemoteFileNotFoundError(Exception):
     """The server says that there is no such file."""
 
 
 @dataclass(frozen=True, slots=True)
-class Piece:
+class Chunk:
     """Some bytes, and how many all of them are; 0 when the server does not say."""
 
     content: bytes
     total: int
 
 
-def pieces(
-    url: str, most: int, stop: Stop, stall_seconds: float = STALL_SECONDS
-) -> Iterator[Piece]:
+def stream_download(
+    url: str, most: int, stop: StopCheck, stall_seconds: float = STALL_SECONDS
+) -> Iterator[Chunk]:
     """The file's content. Ends early, without error, when `stop()` is true."""
     reader = _Reader(url, stall_seconds)
     reader.start()
     size = 0
     try:
-        for piece in _coming(reader, stop):
+        for piece in _iter_chunks(reader, stop):
             size += len(piece.content)
             if max(size, piece.total) > most:
-                raise _too_large(url, most)
+                raise _too_large_error(url, most)
             yield piece
     finally:
         reader.abandoned.set()
@@ -77,7 +77,7 @@ class _Reader(threading.Thread):
         self.url = url
         self.stall_seconds = stall_seconds
         self.abandoned = threading.Event()
-        self.chunks: queue.Queue[Piece | Exception | None] = queue.Queue(_WAITING)
+        self.chunks: queue.Queue[Chunk | Exception | None] = queue.Queue(_QUEUE_SIZE)
 
     def run(self) -> None:
         try:
@@ -100,12 +100,12 @@ class _Reader(threading.Thread):
             length = answer.headers.get("Content-Length", "")
             total = int(length) if length.isascii() and length.isdigit() else 0
             # Not as requests reads it: that unpacks what some servers mark as packed.
-            for content in answer.raw.stream(_PIECE, decode_content=False):
-                self._enqueue(Piece(content, total))
+            for content in answer.raw.stream(_CHUNK_SIZE, decode_content=False):
+                self._enqueue(Chunk(content, total))
                 if self.abandoned.is_set():
                     return
 
-    def _enqueue(self, thing: Piece | Exception | None) -> None:
+    def _enqueue(self, thing: Chunk | Exception | None) -> None:
         while not self.abandoned.is_set():
             try:
                 self.chunks.put(thing, timeout=_STOP_SECONDS)
@@ -114,19 +114,19 @@ class _Reader(threading.Thread):
             return
 
 
-def _coming(reader: _Reader, stop: Stop) -> Iterator[Piece]:
+def _iter_chunks(reader: _Reader, stop: StopCheck) -> Iterator[Chunk]:
     moved_at = time.monotonic()
     while not stop():
         try:
             thing = reader.chunks.get(timeout=_STOP_SECONDS)
         except queue.Empty:
             if time.monotonic() - moved_at > reader.stall_seconds:
-                raise _stalled(reader) from None
+                raise _stalled_error(reader) from None
             continue
         if thing is None:
             return
         if isinstance(thing, Exception):
-            raise _told(thing, reader.url)
+            raise _translate_error(thing, reader.url)
         yield thing
         moved_at = time.monotonic()
 
@@ -142,32 +142,32 @@ def _session(url: str) -> requests.Session:
 
 
 def _check_status(answer: requests.Response, url: str) -> None:
-    if answer.status_code == _MISSING:
-        raise MissingError(url)
+    if answer.status_code == _NOT_FOUND:
+        raise RemoteFileNotFoundError(url)
     if not answer.ok:
         reason = say("it answered {status}", status=answer.status_code)
-        raise _unreachable(url, reason)
+        raise _unreachable_error(url, reason)
 
 
-def _told(error: Exception, url: str) -> Exception:
+def _translate_error(error: Exception, url: str) -> Exception:
     """What the reader met, as an error that says it in a sentence."""
-    if isinstance(error, (BackendError, MissingError)):
+    if isinstance(error, (BackendError, RemoteFileNotFoundError)):
         return error
     if isinstance(error, (urllib3.exceptions.ProtocolError, ConnectionResetError)):
-        return _cut_off(url)
-    return _unreachable(url, _reason(error))
+        return _truncated_error(url)
+    return _unreachable_error(url, _reason(error))
 
 
 def _reason(error: Exception) -> Text:
-    causes = tuple(causes_of(error))
+    causes = tuple(iter_causes(error))
     for kinds, reason in _REASONS:
         if any(isinstance(cause, kinds) for cause in causes):
             return reason
     tls = next((cause for cause in causes if isinstance(cause, ssl.SSLError)), None)
     if tls is not None:
         words = getattr(tls, "verify_message", "") or tls.reason
-        return say("TLS failed: {words}", words=quote(str(words), _MOST_QUOTED))
-    return quote(str(causes[-1]), _MOST_QUOTED)
+        return say("TLS failed: {words}", words=quote(str(words), _MAX_QUOTE_LENGTH))
+    return quote(str(causes[-1]), _MAX_QUOTE_LENGTH)
 
 
 _REASONS: tuple[tuple[tuple[type[BaseException], ...], Text], ...] = (
@@ -180,23 +180,23 @@ _REASONS: tuple[tuple[tuple[type[BaseException], ...], Text], ...] = (
 )
 
 
-def _unreachable(url: str, reason: Text) -> BackendError:
+def _unreachable_error(url: str, reason: Text) -> BackendError:
     return BackendError(
         say("{url} could not be fetched: {reason}.", url=url, reason=reason),
         code="releases_unreachable",
-        advice=_TRY,
+        advice=_RETRY_ADVICE,
     )
 
 
-def _cut_off(url: str) -> BackendError:
+def _truncated_error(url: str) -> BackendError:
     return BackendError(
         say("The connection ended before {url} was complete.", url=url),
         code="release_cut_off",
-        advice=_TRY,
+        advice=_RETRY_ADVICE,
     )
 
 
-def _stalled(reader: _Reader) -> BackendError:
+def _stalled_error(reader: _Reader) -> BackendError:
     return BackendError(
         say(
             "No data received from {url} for {seconds} s.",
@@ -204,11 +204,11 @@ def _stalled(reader: _Reader) -> BackendError:
             seconds=round(reader.stall_seconds),
         ),
         code="pull_stalled",
-        advice=_TRY,
+        advice=_RETRY_ADVICE,
     )
 
 
-def _too_large(url: str, most: int) -> BackendError:
+def _too_large_error(url: str, most: int) -> BackendError:
     return BackendError(
         say(
             "{url} is larger than {size} MB, too large for an etcd release.",

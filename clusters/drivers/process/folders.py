@@ -21,25 +21,25 @@ from clusters.drivers import fence
 
 # What an engine takes for the name of a volume too; drafts begin with a dot.
 _NAME = re.compile(r"[a-zA-Z0-9][-a-zA-Z0-9_.]{0,99}")
-_PRIVATE = 0o700
+_PRIVATE_MODE = 0o700
 # Longer than clock corrections: a draft in progress must not look stale.
 _STALE_SECONDS = 2 * 24 * 3600
 
 
-class Folders:
+class FolderStore:
     """Those of one kind, each described by a JSON file of one name."""
 
     def __init__(self, place: Path, card: str) -> None:
         self._root = place
         self._metadata_file = card
 
-    def with_root(self, place: Path) -> "Folders":
+    def with_root(self, place: Path) -> "FolderStore":
         """Those of the same kind at another place."""
-        return Folders(place, self._metadata_file)
+        return FolderStore(place, self._metadata_file)
 
     def path(self, name: str) -> Path:
         if _NAME.fullmatch(name) is None:
-            raise _not_a_name(name)
+            raise _invalid_name_error(name)
         return self._root / name
 
     def names(self) -> list[str]:
@@ -88,22 +88,22 @@ class Folders:
         """Make a folder with its card and empty folders, in one visible act, once
         `fill` has put into them what belongs there."""
         target = self.path(name)
-        self._root.mkdir(mode=_PRIVATE, parents=True, exist_ok=True)
+        self._root.mkdir(mode=_PRIVATE_MODE, parents=True, exist_ok=True)
         self._remove_stale_staging()
         draft = self._root / f".new-{secrets.token_hex(8)}"
-        draft.mkdir(mode=_PRIVATE)
+        draft.mkdir(mode=_PRIVATE_MODE)
         try:
             for folder in inside:
-                (draft / folder).mkdir(mode=_PRIVATE)
+                (draft / folder).mkdir(mode=_PRIVATE_MODE)
             if fill is not None:
                 fill(draft)
             write_json(draft / self._metadata_file, card, durable=True)
             if self.exists(name):
-                raise _taken(name)
+                raise _name_taken_error(name)
             fence.check()
             draft.rename(target)
         except OSError as error:
-            raise _taken(name) if self.exists(name) else error from error
+            raise _name_taken_error(name) if self.exists(name) else error from error
         finally:
             shutil.rmtree(draft, ignore_errors=True)
         sync_folder(self._root)
@@ -120,8 +120,8 @@ class Folders:
         place = self.path(name) / folder
         for file in files:
             if _NAME.fullmatch(file) is None:
-                raise _not_a_name(file)
-        place.mkdir(mode=_PRIVATE, exist_ok=True)
+                raise _invalid_name_error(file)
+        place.mkdir(mode=_PRIVATE_MODE, exist_ok=True)
         for file, content in files.items():
             draft = place / f".{file}-{secrets.token_hex(4)}"
             handle = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -157,14 +157,14 @@ class Folders:
         return self._root / f".gone-{name}"
 
 
-def _not_a_name(name: str) -> BackendError:
+def _invalid_name_error(name: str) -> BackendError:
     return BackendError(
         say("“{name}” is not a valid folder name.", name=name[:100]),
         code="name_invalid",
     )
 
 
-def _taken(name: str) -> BackendError:
+def _name_taken_error(name: str) -> BackendError:
     return BackendError(
         say("A folder named {name} already exists.", name=name),
         code="name_taken",

@@ -18,33 +18,33 @@ from clusters.core.errors import Unavailable
 from clusters.core.text import say
 from clusters.drivers import fence
 
-_POLL = 0.005
-_PATIENCE = 5.0
-_LOCK = "lock"
-_LOCKS = Path("/proc/locks")
+_POLL_SECONDS = 0.005
+_TIMEOUT_SECONDS = 5.0
+_LOCK_FILE = "lock"
+_PROC_LOCKS = Path("/proc/locks")
 
 
 @contextmanager
-def sole(
+def member_lock(
     folder: Path, unless: Callable[[], bool] = lambda: False
 ) -> Iterator[int | None]:
     """Hold the lock; yields None when `unless` makes it unnecessary."""
-    with _opened(folder) as lock:
-        if wait_until(lambda: _taken(lock) or unless(), _PATIENCE):
-            check_current(folder, lock)
-            yield lock if _taken(lock) else None
+    with _open_lock(folder) as lock:
+        if wait_until(lambda: _try_lock(lock) or unless(), _TIMEOUT_SECONDS):
+            check_lock_current(folder, lock)
+            yield lock if _try_lock(lock) else None
             return
-        if not _has_a_holder_here(lock):
-            raise _start_in_progress()
+        if not _has_visible_holder(lock):
+            raise _start_in_progress_error()
     fence.check()
-    with _put_in_place(folder) as lock:
+    with _replace_lock(folder) as lock:
         yield lock
 
 
-def check_in_time(folder: Path, lock: int) -> None:
+def check_not_preempted(folder: Path, lock: int) -> None:
     """Raise when another worker may have taken over this folder."""
     fence.check()
-    check_current(folder, lock)
+    check_lock_current(folder, lock)
 
 
 def wait_until(holds: Callable[[], bool], seconds: float) -> bool:
@@ -53,28 +53,28 @@ def wait_until(holds: Callable[[], bool], seconds: float) -> bool:
     while not holds():
         if time.monotonic() >= ends:
             return False
-        pause.wait(_POLL)
+        pause.wait(_POLL_SECONDS)
     return True
 
 
-def check_current(folder: Path, lock: int) -> None:
+def check_lock_current(folder: Path, lock: int) -> None:
     """Raise when the folder was removed or recreated, or its lock replaced."""
     try:
-        is_current = os.path.samestat(os.fstat(lock), (folder / _LOCK).stat())
+        is_current = os.path.samestat(os.fstat(lock), (folder / _LOCK_FILE).stat())
     except FileNotFoundError:
         is_current = False
     if not is_current:
-        raise _start_in_progress()
+        raise _start_in_progress_error()
 
 
-def _start_in_progress() -> Unavailable:
+def _start_in_progress_error() -> Unavailable:
     return Unavailable(
         say("Another worker is currently starting or removing this member."),
         code="start_in_progress",
     )
 
 
-def _has_a_holder_here(lock: int) -> bool:
+def _has_visible_holder(lock: int) -> bool:
     """Whether a visible process took the lock and is alive.
 
     The kernel does not list holders in other containers, whose members are invisible
@@ -82,14 +82,14 @@ def _has_a_holder_here(lock: int) -> bool:
     """
     inode = str(os.fstat(lock).st_ino)
     try:
-        held = _LOCKS.read_text().splitlines()
+        held = _PROC_LOCKS.read_text().splitlines()
     except OSError:  # no Linux
         return False
     return any(" FLOCK " in line and f":{inode} " in line for line in held)
 
 
 @contextmanager
-def _opened(folder: Path, name: str = _LOCK, how: int = 0) -> Iterator[int]:
+def _open_lock(folder: Path, name: str = _LOCK_FILE, how: int = 0) -> Iterator[int]:
     handle = os.open(folder / name, os.O_RDWR | os.O_CREAT | how, 0o600)
     try:
         yield handle
@@ -98,16 +98,16 @@ def _opened(folder: Path, name: str = _LOCK, how: int = 0) -> Iterator[int]:
 
 
 @contextmanager
-def _put_in_place(folder: Path) -> Iterator[int]:
+def _replace_lock(folder: Path) -> Iterator[int]:
     """Create a new lock that is held before anyone can see it."""
     draft = f".lock-{secrets.token_hex(4)}"
-    with _opened(folder, draft, os.O_EXCL) as lock:
+    with _open_lock(folder, draft, os.O_EXCL) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        (folder / draft).replace(folder / _LOCK)
+        (folder / draft).replace(folder / _LOCK_FILE)
         yield lock
 
 
-def _taken(lock: int) -> bool:
+def _try_lock(lock: int) -> bool:
     """Try to take the lock."""
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from clusters.core.releases import Version
 
-OUTPUT = "output.log"
+OUTPUT_LOG = "output.log"
 ETCD_LOG = "etcd.log"
 
-_ROTATES_ITSELF = Version(3, 5, 0)
+_FIRST_WITH_ROTATION = Version(3, 5, 0)
 _ROTATION = {
     "maxsize": 10,
     "maxage": 0,
@@ -22,12 +22,12 @@ _ROTATION = {
     "localtime": False,
     "compress": False,
 }
-_LARGEST_OUTPUT = 10 * 1024**2
+_MAX_OUTPUT_BYTES = 10 * 1024**2
 _TAIL_BYTES = 512 * 1024
 
 
 def log_flags(version: Version, folder: Path) -> tuple[str, ...]:
-    if version < _ROTATES_ITSELF:
+    if version < _FIRST_WITH_ROTATION:
         return ()
     return (
         f"--log-outputs={folder / ETCD_LOG}",
@@ -36,21 +36,23 @@ def log_flags(version: Version, folder: Path) -> tuple[str, ...]:
     )
 
 
-def put_aside_output(folder: Path) -> None:
-    output = folder / OUTPUT
-    if output.exists() and output.stat().st_size > _LARGEST_OUTPUT:
-        output.replace(folder / f"{OUTPUT}.1")
+def rotate_output(folder: Path) -> None:
+    output = folder / OUTPUT_LOG
+    if output.exists() and output.stat().st_size > _MAX_OUTPUT_BYTES:
+        output.replace(folder / f"{OUTPUT_LOG}.1")
 
 
 def last_lines(folder: Path, count: int) -> tuple[str, ...]:
     """The end of both files, the one that was written to last at the end."""
-    files = [path for name in (ETCD_LOG, OUTPUT) if (path := folder / name).exists()]
+    files = [
+        path for name in (ETCD_LOG, OUTPUT_LOG) if (path := folder / name).exists()
+    ]
     files.sort(key=lambda path: path.stat().st_mtime_ns)
-    lines = [line for path in files for line in _end_of(path)]
+    lines = [line for path in files for line in _read_tail(path)]
     return tuple(lines[-count:]) if count > 0 else ()
 
 
-def _end_of(path: Path) -> list[str]:
+def _read_tail(path: Path) -> list[str]:
     with path.open("rb") as file:
         size = file.seek(0, os.SEEK_END)
         file.seek(max(size - _TAIL_BYTES, 0))

@@ -10,18 +10,18 @@ from contextlib import suppress
 from pathlib import Path
 
 from clusters.core.errors import BackendError
-from clusters.core.flags import moved_flags
+from clusters.core.flags import relocate_flag_paths
 from clusters.core.names import LABEL
 from clusters.core.text import say
 from clusters.drivers.process import control
-from clusters.drivers.process.folders import Folders
+from clusters.drivers.process.folders import FolderStore
 
-VOLUMES, DATA = "volumes", "data"
-_DATA_DIR = re.compile(rf"--data-dir=(.+)/{VOLUMES}/[^/]+/{DATA}")
-_OWNER = f"{LABEL}.installation"
+VOLUMES_FOLDER, DATA_FOLDER = "volumes", "data"
+_DATA_DIR = re.compile(rf"--data-dir=(.+)/{VOLUMES_FOLDER}/[^/]+/{DATA_FOLDER}")
+_OWNER_LABEL = f"{LABEL}.installation"
 
 
-def move(flags: Sequence[str], root: Path) -> tuple[str, str]:
+def detect_move(flags: Sequence[str], root: Path) -> tuple[str, str]:
     """Where the host's folder was by a member's flags, and is; empty when it is there
     still."""
     found = (_DATA_DIR.fullmatch(flag) for flag in flags)
@@ -29,20 +29,20 @@ def move(flags: Sequence[str], root: Path) -> tuple[str, str]:
     return (then, str(root)) if then and then != str(root) else ("", "")
 
 
-def flags_now(flags: Sequence[str], root: Path) -> tuple[str, ...]:
+def relocate_flags(flags: Sequence[str], root: Path) -> tuple[str, ...]:
     """The flags of a member, with its folders where they are."""
-    return moved_flags(flags, *move(flags, root))
+    return relocate_flag_paths(flags, *detect_move(flags, root))
 
 
-def check_no_original(instances: Folders, name: str, root: Path) -> None:
+def check_original_stopped(instances: FolderStore, name: str, root: Path) -> None:
     """Refuse to start a member of a copy while members of its original run.
 
     It would join them under the same ID, with older data than it has promised them.
     """
-    then, _ = move(control.last_command(instances.path(name)), root)
+    then, _ = detect_move(control.last_command(instances.path(name)), root)
     # Where this user may not look, members that run still hold the ports of these.
     with suppress(PermissionError):
-        if then and _runs_at(Path(then), instances, name, root):
+        if then and _is_original_running(Path(then), instances, name, root):
             raise BackendError(
                 say(
                     "This is a copy of {path}, whose members are still running.",
@@ -56,12 +56,14 @@ def check_no_original(instances: Folders, name: str, root: Path) -> None:
             )
 
 
-def _runs_at(place: Path, instances: Folders, name: str, root: Path) -> bool:
+def _is_original_running(
+    place: Path, instances: FolderStore, name: str, root: Path
+) -> bool:
     """Whether the original is there, and any of its members runs."""
     if not place.is_dir() or place.samefile(root):
         return False
     there = instances.with_root(place / instances.path(name).parent.name)
     # Another panel may have moved in there since: its members are no original.
-    owner = instances.read_metadata(name).get("labels", {}).get(_OWNER, "")
-    ours = [there.path(other) for other, _ in there.with_label(_OWNER, owner)]
-    return any(control.look(path).process for path in ours)
+    owner = instances.read_metadata(name).get("labels", {}).get(_OWNER_LABEL, "")
+    ours = [there.path(other) for other, _ in there.with_label(_OWNER_LABEL, owner)]
+    return any(control.get_status(path).process for path in ours)

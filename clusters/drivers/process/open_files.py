@@ -7,7 +7,7 @@ import psutil
 from clusters.core.container import OPEN_FILES
 
 
-def let_open_files(pid: int) -> None:
+def raise_open_file_limit(pid: int) -> None:
     """Give it as many as the unit would that it may leave the panel with.
 
     A newer etcd raises the soft limit of whoever starts it by itself; an older one is

@@ -18,30 +18,30 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusters.core.errors import BackendError
-from clusters.core.releases import LINES, Version
+from clusters.core.releases import MINOR_RELEASES, Version
 from clusters.core.text import quote, say
-from clusters.disk import read_json, refusals_told
+from clusters.disk import read_json, translate_os_errors
 from clusters.drivers import fence
-from clusters.drivers.base import Progress, Stop
-from clusters.drivers.process.binaries import version_of
+from clusters.drivers.base import ProgressCallback, StopCheck
+from clusters.drivers.process.binaries import get_binary_version
 from clusters.drivers.process.download import (
     STALL_SECONDS,
-    MissingError,
-    Piece,
-    pieces,
+    Chunk,
+    RemoteFileNotFoundError,
+    stream_download,
 )
 from clusters.drivers.process.unpacking import ArchiveError, unpack
 
 UNUSED_SECONDS = 24 * 3600
-_SUMS = "SHA256SUMS"
-_MOST_SUMS = 1024**2
+_CHECKSUM_FILE = "SHA256SUMS"
+_MAX_CHECKSUM_FILE_BYTES = 1024**2
 # Archives have less than 40 MB.
-_MOST_ARCHIVE = 200 * 1024**2
+_MAX_ARCHIVE_BYTES = 200 * 1024**2
 # How often at most `progress` is told.
 _TICK_SECONDS = 0.5
 _SYSTEMS = {"linux": ("linux", "tar.gz"), "darwin": ("darwin", "zip")}
 # As etcd's releases call them.
-_PROCESSORS = {
+_ARCHITECTURES = {
     "x86_64": "amd64",
     "amd64": "amd64",
     "aarch64": "arm64",
@@ -49,10 +49,12 @@ _PROCESSORS = {
     "ppc64le": "ppc64le",
     "s390x": "s390x",
 }
-_CHECK = say("Check the address in ETCDPANEL_ETCD_RELEASES, then try again.")
+_CHECK_ADDRESS_ADVICE = say(
+    "Check the address in ETCDPANEL_ETCD_RELEASES, then try again."
+)
 
 
-class Releases:
+class ReleaseCache:
     """Those in one home, and where more are to be had; nowhere without an address."""
 
     def __init__(
@@ -71,34 +73,39 @@ class Releases:
         """The newest release of each line, newest first; none when it is turned off."""
         if not self._address or archive_suffix() is None:
             return ()
-        return tuple(str(LINES[line].newest) for line in sorted(LINES, reverse=True))
+        return tuple(
+            str(MINOR_RELEASES[line].newest)
+            for line in sorted(MINOR_RELEASES, reverse=True)
+        )
 
     def mark_used(self, version: Version) -> None:
         """Note that somebody wants it, so that it stays for another day."""
         with suppress(OSError):
             os.utime(self._folder / str(version))
 
-    def fetch(self, version: Version, progress: Progress, stop: Stop) -> None:
+    def fetch(
+        self, version: Version, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
         """Have it here. Ends early, without error, when `stop()` is true."""
         if not self._address:
-            raise _turned_off(version)
+            raise _downloads_disabled_error(version)
         suffix = archive_suffix()
         if suffix is None:
-            raise _no_archive(version)
+            raise _no_archive_error(version)
         inside = f"etcd-v{version}-{suffix.partition('.')[0]}"
         name = f"etcd-v{version}-{suffix}"
-        with refusals_told(self._folder), self._staging_folder() as draft:
+        with translate_os_errors(self._folder), self._staging_folder() as draft:
             expected = self._get_published_checksum(version, name, stop)
             archive = draft / name
             found = self._download(version, archive, progress, stop)
             if stop():
                 return
             if found != expected:
-                raise _damaged(self._url(version, name))
+                raise _checksum_mismatch_error(self._url(version, name))
             self._unpack(archive, inside, draft)
             archive.unlink()
-            if version_of(draft / "etcd") != version:
-                raise _does_not_run(version, self._url(version, name))
+            if get_binary_version(draft / "etcd") != version:
+                raise _not_runnable_error(version, self._url(version, name))
             self._install(draft, version)
 
     def remove_unused(self) -> None:
@@ -134,34 +141,44 @@ class Releases:
     def _url(self, version: Version, name: str) -> str:
         return f"{self._address}/v{version}/{name}"
 
-    def _get_published_checksum(self, version: Version, name: str, stop: Stop) -> str:
+    def _get_published_checksum(
+        self, version: Version, name: str, stop: StopCheck
+    ) -> str:
         """What the archive must have; a release without it is for other machines."""
-        url = self._url(version, _SUMS)
-        come = pieces(url, _MOST_SUMS, stop, self._stall_seconds)
+        url = self._url(version, _CHECKSUM_FILE)
+        come = stream_download(url, _MAX_CHECKSUM_FILE_BYTES, stop, self._stall_seconds)
         try:
             text = b"".join(p.content for p in come).decode("utf-8", "replace")
-        except MissingError as error:
-            raise _no_release(version, self._address) from error
+        except RemoteFileNotFoundError as error:
+            raise _no_release_error(version, self._address) from error
         line = rf"^([0-9a-fA-F]{{64}}) [ *]{re.escape(name)}\s*$"
         found = re.search(line, text, re.MULTILINE)
         if found is None and not stop():
-            raise _no_archive(version) if f"etcd-v{version}" in text else _no_sums(url)
+            raise (
+                _no_archive_error(version)
+                if f"etcd-v{version}" in text
+                else _invalid_checksums_error(url)
+            )
         return found[1].lower() if found else ""
 
     def _download(
-        self, version: Version, archive: Path, progress: Progress, stop: Stop
+        self,
+        version: Version,
+        archive: Path,
+        progress: ProgressCallback,
+        stop: StopCheck,
     ) -> str:
         """Write the archive; answers its sum."""
         url = self._url(version, archive.name)
-        come = pieces(url, _MOST_ARCHIVE, stop, self._stall_seconds)
+        come = stream_download(url, _MAX_ARCHIVE_BYTES, stop, self._stall_seconds)
         digest = hashlib.sha256()
         try:
             with archive.open("xb") as file:
-                for content in _counted(come, progress):
+                for content in _with_progress(come, progress):
                     file.write(content)
                     digest.update(content)
-        except MissingError as error:
-            raise _no_archive(version) from error
+        except RemoteFileNotFoundError as error:
+            raise _no_archive_error(version) from error
         return digest.hexdigest()
 
     def _unpack(self, archive: Path, inside: str, draft: Path) -> None:
@@ -175,7 +192,7 @@ class Releases:
                     reason=quote(str(error)),
                 ),
                 code="release_invalid",
-                advice=_CHECK,
+                advice=_CHECK_ADDRESS_ADVICE,
             ) from error
 
     def _install(self, draft: Path, version: Version) -> None:
@@ -185,7 +202,7 @@ class Releases:
         try:
             draft.rename(target)
         except OSError:
-            if version_of(target / "etcd") != version:
+            if get_binary_version(target / "etcd") != version:
                 target.rename(self._temporary_path())
                 draft.rename(target)
 
@@ -216,11 +233,13 @@ def _is_stale(folder: Path) -> bool:
 def archive_suffix() -> str | None:
     """How the name of an archive for this machine ends; None when there are none."""
     system = _SYSTEMS.get(sys.platform)
-    processor = _PROCESSORS.get(platform.machine().lower())
+    processor = _ARCHITECTURES.get(platform.machine().lower())
     return f"{system[0]}-{processor}.{system[1]}" if system and processor else None
 
 
-def _counted(come: Iterable[Piece], progress: Progress) -> Iterator[bytes]:
+def _with_progress(
+    come: Iterable[Chunk], progress: ProgressCallback
+) -> Iterator[bytes]:
     """The same bytes, while `progress` is told how many there are."""
     size, told_at = 0, 0.0
     for piece in come:
@@ -232,7 +251,7 @@ def _counted(come: Iterable[Piece], progress: Progress) -> Iterator[bytes]:
             progress({**numbers, "unit": "bytes", "status": "Downloading"})
 
 
-def _turned_off(version: Version) -> BackendError:
+def _downloads_disabled_error(version: Version) -> BackendError:
     return BackendError(
         say(
             "etcd {version} is not on this machine, and downloads are disabled.",
@@ -246,7 +265,7 @@ def _turned_off(version: Version) -> BackendError:
     )
 
 
-def _no_release(version: Version, address: str) -> BackendError:
+def _no_release_error(version: Version, address: str) -> BackendError:
     return BackendError(
         say("There is no etcd {version} at {url}.", version=str(version), url=address),
         code="release_not_found",
@@ -254,7 +273,7 @@ def _no_release(version: Version, address: str) -> BackendError:
     )
 
 
-def _no_archive(version: Version) -> BackendError:
+def _no_archive_error(version: Version) -> BackendError:
     return BackendError(
         say(
             "etcd {version} is not available for {system} on {processor}.",
@@ -267,23 +286,23 @@ def _no_archive(version: Version) -> BackendError:
     )
 
 
-def _no_sums(url: str) -> BackendError:
+def _invalid_checksums_error(url: str) -> BackendError:
     return BackendError(
         say("{url} is not an etcd checksum list.", url=url),
         code="release_invalid",
-        advice=_CHECK,
+        advice=_CHECK_ADDRESS_ADVICE,
     )
 
 
-def _damaged(url: str) -> BackendError:
+def _checksum_mismatch_error(url: str) -> BackendError:
     return BackendError(
         say("{url} does not have the published checksum, so it is not used.", url=url),
         code="release_damaged",
-        advice=_CHECK,
+        advice=_CHECK_ADDRESS_ADVICE,
     )
 
 
-def _does_not_run(version: Version, url: str) -> BackendError:
+def _not_runnable_error(version: Version, url: str) -> BackendError:
     return BackendError(
         say(
             "The etcd of {url} does not run here as etcd {version}.",

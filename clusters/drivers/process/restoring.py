@@ -12,40 +12,47 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusters.core.errors import BackendError
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.core.spec import LOOPBACK
 from clusters.core.text import say
-from clusters.drivers.base import Progress, Restored, Restoring, Stop
+from clusters.drivers.base import (
+    ProgressCallback,
+    RestoredState,
+    StopCheck,
+    VolumeRestoreSpec,
+)
 from clusters.drivers.ports import free_port
 from clusters.drivers.process import control
 from clusters.drivers.process.binaries import Binary
 from clusters.drivers.restoring import (
-    ALONE,
-    DATABASE,
+    DATABASE_PATH,
+    ETCDUTL_NAME,
     FAST_ELECTION,
     NO_QUOTA,
+    STANDALONE_FLAGS,
     START_SECONDS,
-    TOOL,
-    cut_off,
-    not_restored,
-    silent_trial,
+    restore_failed_error,
+    restore_stopped_error,
+    verification_failed_error,
 )
 from clusters.etcd.client import probe
 from clusters.etcd.membership import EtcdMembership
-from clusters.etcd.snapshots import EtcdSnapshots, takes_writes
+from clusters.etcd.snapshots import EtcdSnapshots, accepts_writes
 
-_LOOK_SECONDS = 0.05
+_POLL_SECONDS = 0.05
 _PROBE_SECONDS = 1.0
 
 
-def with_tool(binaries: Sequence[Binary]) -> list[Binary]:
+def filter_with_etcdutl(binaries: Sequence[Binary]) -> list[Binary]:
     """Those that have etcdutl in the same directory."""
-    return [b for b in binaries if os.access(b.path.with_name(TOOL), os.X_OK)]
+    return [b for b in binaries if os.access(b.path.with_name(ETCDUTL_NAME), os.X_OK)]
 
 
-def tool_of(binaries: Sequence[Binary]) -> Path:
+def find_etcdutl(binaries: Sequence[Binary]) -> Path:
     """The newest one: it restores for members of each release."""
-    found = next((b.path.with_name(TOOL) for b in with_tool(binaries)), None)
+    found = next(
+        (b.path.with_name(ETCDUTL_NAME) for b in filter_with_etcdutl(binaries)), None
+    )
     if found is None:
         raise BackendError(
             say("No etcd installation on this machine includes etcdutl."),
@@ -55,8 +62,12 @@ def tool_of(binaries: Sequence[Binary]) -> Path:
     return found
 
 
-def restore(
-    tool: Path, asked: Restoring, target: Path, progress: Progress, stop: Stop
+def run_restore(
+    tool: Path,
+    asked: VolumeRestoreSpec,
+    target: Path,
+    progress: ProgressCallback,
+    stop: StopCheck,
 ) -> None:
     """Fill an empty folder with the data of a member; nothing counts before this has
     returned."""
@@ -71,24 +82,28 @@ def restore(
             env={},
             umask=0o077,
         )
-        with _killed(process):
-            _await_end(process, stop, lambda: progress(_written(target, total)))
+        with _kill_on_exit(process):
+            _wait_for_exit(
+                process, stop, lambda: progress(_restore_progress(target, total))
+            )
         if process.returncode:
             said.seek(0)
-            raise not_restored(said.read().decode(errors="replace").splitlines())
+            raise restore_failed_error(
+                said.read().decode(errors="replace").splitlines()
+            )
 
 
-def _await_end(
-    process: subprocess.Popen[bytes], stop: Stop, tell: Callable[[], None]
+def _wait_for_exit(
+    process: subprocess.Popen[bytes], stop: StopCheck, tell: Callable[[], None]
 ) -> None:
-    while not _ended(process):
+    while not _has_exited(process):
         if stop():
-            raise cut_off()
+            raise restore_stopped_error()
         tell()
 
 
 @contextmanager
-def _killed(process: subprocess.Popen[bytes]) -> Iterator[None]:
+def _kill_on_exit(process: subprocess.Popen[bytes]) -> Iterator[None]:
     """In the end, unless it has ended by itself."""
     try:
         yield
@@ -97,24 +112,24 @@ def _killed(process: subprocess.Popen[bytes]) -> Iterator[None]:
         process.wait()
 
 
-def _ended(process: subprocess.Popen[bytes]) -> bool:
+def _has_exited(process: subprocess.Popen[bytes]) -> bool:
     try:
-        process.wait(_LOOK_SECONDS)
+        process.wait(_POLL_SECONDS)
     except subprocess.TimeoutExpired:
         return False
     return True
 
 
-def _written(target: Path, total: int) -> dict[str, int | str]:
+def _restore_progress(target: Path, total: int) -> dict[str, int | str]:
     try:
-        current = (target / DATABASE).stat().st_size
+        current = (target / DATABASE_PATH).stat().st_size
     except OSError:
         current = 0
     return {"current": min(current, total), "total": total, "unit": "bytes"}
 
 
 @contextmanager
-def alone(
+def temporary_member(
     folder: Path,
     etcd: Path,
     fill: Callable[[Path], None],
@@ -126,7 +141,7 @@ def alone(
     `folder` is for one at a time. One that a killed worker has left is ended and
     removed first.
     """
-    clear(folder)
+    remove_temporary_member(folder)
     data = folder / "data"
     data.mkdir(mode=0o700, parents=True)
     try:
@@ -137,47 +152,49 @@ def alone(
             f"--listen-client-urls=http://{client}",
             f"--advertise-client-urls=http://{client}",
             f"--listen-peer-urls=http://{LOOPBACK}:{free_port()}",
-            *(flag for flag in ALONE if "initial" in flag),
+            *(flag for flag in STANDALONE_FLAGS if "initial" in flag),
             *("--initial-cluster-state=existing", *FAST_ELECTION, *flags),
         ]
         control.start(folder, argv, environment)
         yield client
     finally:
-        clear(folder)
+        remove_temporary_member(folder)
 
 
-def clear(folder: Path) -> None:
+def remove_temporary_member(folder: Path) -> None:
     """Stop the temporary member of this folder and delete its data."""
     if folder.exists():
-        with suppress(FileNotFoundError), control.ended(folder):
+        with suppress(FileNotFoundError), control.stopped(folder):
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def becomes_ready(endpoint: str, folder: Path, stop: Stop) -> bool:
+def wait_until_ready(endpoint: str, folder: Path, stop: StopCheck) -> bool:
     """etcd answers clients only after it has applied its WAL and elected a leader."""
     ends = time.monotonic() + START_SECONDS
     while not probe(endpoint, _PROBE_SECONDS).reachable:
         if stop():
-            raise cut_off()
-        if control.look(folder).process is None or time.monotonic() > ends:
+            raise restore_stopped_error()
+        if control.get_status(folder).process is None or time.monotonic() > ends:
             return False
-        threading.Event().wait(_LOOK_SECONDS)
+        threading.Event().wait(_POLL_SECONDS)
     return True
 
 
-def told_by(endpoint: str, login: Login | None, revision: int = 0) -> Restored:
+def read_member_state(
+    endpoint: str, login: EtcdLogin | None, revision: int = 0
+) -> RestoredState:
     """What it holds at a revision; without one, at its last."""
     # Alarms are stored in the database, and would refuse the test write.
     members = EtcdMembership(endpoint, login)
     with suppress(BackendError):  # the write reports what is wrong
         for member_id in members.alarmed():
             members.disarm(member_id)
-    if not takes_writes(endpoint, login):
-        raise silent_trial()
+    if not accepts_writes(endpoint, login):
+        raise verification_failed_error()
     calls, said = EtcdSnapshots(endpoint, login), probe(endpoint, _PROBE_SECONDS, login)
     revision = revision or said.revision
     hashed = calls.hashed(revision)
-    return Restored(
+    return RestoredState(
         revision=said.revision,
         keys=calls.keys(revision),
         hash_kv=hashed.hash_kv,

@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import Protocol
 
 # A release unpacks to less than 100 MB.
-MOST_UNPACKED = 400 * 1024**2
+MAX_UNPACKED_BYTES = 400 * 1024**2
 PROGRAMS = ("etcd", "etcdctl", "etcdutl")
 
-_BROKEN = (
+_ARCHIVE_ERRORS = (
     tarfile.TarError,
     zipfile.BadZipFile,
     zlib.error,
@@ -38,11 +38,11 @@ class ArchiveError(Exception):
 def unpack(archive: Path, inside: str, target: Path) -> None:
     """Write the programs that are in the folder `inside` of the archive."""
     expected = {f"{inside}/{program}": program for program in PROGRAMS}
-    read = _zipped if archive.suffix == ".zip" else _tarred
+    read = _iter_zip if archive.suffix == ".zip" else _iter_tar
     try:
         with closing(read(archive, expected)) as found:
             written = [_write(target / expected[name], file) for name, file in found]
-    except _BROKEN as error:
+    except _ARCHIVE_ERRORS as error:
         raise ArchiveError(str(error)) from error
     if target / PROGRAMS[0] not in written:
         raise ArchiveError(f"no {inside}/{PROGRAMS[0]}")
@@ -54,15 +54,15 @@ class _Readable(Protocol):
     def read(self, size: int = -1, /) -> bytes: ...
 
 
-_Found = Generator[tuple[str, _Readable], None, None]
+_Entries = Generator[tuple[str, _Readable], None, None]
 
 
-class _Limited:
+class _LimitedReader:
     """A file that is read to a limit, whatever it says of its size."""
 
     def __init__(self, file: _Readable) -> None:
         self._file = file
-        self._remaining = MOST_UNPACKED
+        self._remaining = MAX_UNPACKED_BYTES
 
     def read(self, size: int = -1, /) -> bytes:
         content = self._file.read(self._remaining + 1 if size < 0 else size)
@@ -72,11 +72,11 @@ class _Limited:
         return content
 
 
-def _tarred(archive: Path, expected: dict[str, str]) -> _Found:
+def _iter_tar(archive: Path, expected: dict[str, str]) -> _Entries:
     with (
         gzip.open(archive) as plain,
         # As a stream: what is passed over counts too.
-        tarfile.open(fileobj=_Limited(plain), mode="r|") as files,  # type: ignore[call-overload]
+        tarfile.open(fileobj=_LimitedReader(plain), mode="r|") as files,  # type: ignore[call-overload]
     ):
         for entry in files:
             content = files.extractfile(entry) if entry.isreg() else None
@@ -84,14 +84,14 @@ def _tarred(archive: Path, expected: dict[str, str]) -> _Found:
                 yield entry.name, content
 
 
-def _zipped(archive: Path, expected: dict[str, str]) -> _Found:
+def _iter_zip(archive: Path, expected: dict[str, str]) -> _Entries:
     with zipfile.ZipFile(archive) as files:
-        for entry in filter(_is_plain, files.infolist()):
+        for entry in filter(_is_regular_file, files.infolist()):
             if entry.filename in expected:
-                yield entry.filename, _Limited(files.open(entry))
+                yield entry.filename, _LimitedReader(files.open(entry))
 
 
-def _is_plain(entry: zipfile.ZipInfo) -> bool:
+def _is_regular_file(entry: zipfile.ZipInfo) -> bool:
     """Only who packed on Unix says of which type a file is."""
     return stat.S_IFMT(entry.external_attr >> 16) in {0, stat.S_IFREG}
 

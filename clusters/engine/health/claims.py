@@ -13,16 +13,16 @@ from django.db import transaction
 from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Now
 
-from clusters.core.operations import kinds
+from clusters.core.operations import select_kinds
 from clusters.models import Cluster, Operation
-from clusters.models.operation import ACTIVE
+from clusters.models.operation import ACTIVE_STATES
 
 MIN_INTERVAL_SECONDS = 5.0
 MAX_INTERVAL_SECONDS = 10.0
 # Between the two, the interval grows with the number of clusters to hold this rate.
 CHECKS_PER_SECOND = 100
 
-_PAUSING = kinds(lambda rules: rules.pauses_health_checks)
+_PAUSING = select_kinds(lambda rules: rules.pauses_health_checks)
 
 
 class Claim(NamedTuple):
@@ -40,7 +40,7 @@ def interval_seconds(cluster_count: int) -> float:
 
 def monitored_clusters() -> QuerySet[Cluster]:
     """Return all clusters except those whose operation pauses health checks."""
-    pausing = Operation.objects.filter(state__in=ACTIVE, kind__in=_PAUSING)
+    pausing = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=_PAUSING)
     return Cluster.objects.exclude(name__in=pausing.values("cluster_name"))
 
 

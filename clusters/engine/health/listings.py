@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from clusters.core.errors import BackendError
-from clusters.core.observed import InstanceSeen, ObjectSeen
+from clusters.core.observed import ObservedInstance, ObservedObject
 from clusters.drivers.base import Driver, NetworkDriver
 
 _MAX_AHEAD_SECONDS = 15.0
@@ -16,9 +16,9 @@ _MAX_AHEAD_SECONDS = 15.0
 class Listing:
     """The instances, volumes and networks of this installation on one host, by ID."""
 
-    instances: Mapping[str, InstanceSeen]
-    volumes: Mapping[str, ObjectSeen]
-    networks: Mapping[str, ObjectSeen]
+    instances: Mapping[str, ObservedInstance]
+    volumes: Mapping[str, ObservedObject]
+    networks: Mapping[str, ObservedObject]
 
 
 def list_host(driver: Driver, installation: str) -> Listing | None:
@@ -26,7 +26,7 @@ def list_host(driver: Driver, installation: str) -> Listing | None:
     try:
         instances = driver.find_all(installation)
         volumes = driver.find_volumes(installation)
-        networks: tuple[ObjectSeen, ...] = ()
+        networks: tuple[ObservedObject, ...] = ()
         if isinstance(driver, NetworkDriver):
             networks = driver.find_networks(installation)
     except BackendError:

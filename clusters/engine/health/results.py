@@ -9,8 +9,8 @@ from typing import Any, Self
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.core.reached import Reached
-from clusters.core.space import Space
+from clusters.core.reached import RevisionWatermark
+from clusters.core.space import SpaceUsage
 from clusters.engine import space_samples
 from clusters.models import Cluster, Observation, StateTransition
 
@@ -71,8 +71,8 @@ class CheckResult:
     start: CheckStart
     observation: Observation
     members: tuple[Observation, ...]
-    reached: Reached
-    space: Space | None
+    reached: RevisionWatermark
+    space: SpaceUsage | None
 
 
 def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:
@@ -120,7 +120,7 @@ class _Batch:
         self._changed: list[Observation] = []
         self._unchanged: list[int] = []
         self._transitions: list[StateTransition] = []
-        self._samples: dict[uuid.UUID, Space] = {}
+        self._samples: dict[uuid.UUID, SpaceUsage] = {}
 
     def add(self, result: CheckResult) -> bool:
         """Queue the writes of one result, and return False if it is dropped."""
@@ -132,7 +132,8 @@ class _Batch:
         for member in result.members:
             self._replace(self._members.get(member.member_id), member)
         reached = result.reached.merge(
-            Reached.from_facts(stored), Reached.from_facts(start.previous)
+            RevisionWatermark.from_facts(stored),
+            RevisionWatermark.from_facts(start.previous),
         )
         result.observation.facts |= start.as_facts() | reached.as_facts()
         self._replace(old, result.observation)

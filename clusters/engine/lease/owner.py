@@ -21,39 +21,39 @@ _DEAD = {psutil.STATUS_ZOMBIE, psutil.STATUS_DEAD}
 
 
 @functools.lru_cache(maxsize=1)
-def _machine() -> str:
+def _get_machine_id() -> str:
     return f"{platform.node()[:40]}-{uuid.getnode():x}"
 
 
 def current_owner() -> str:
     """The name of this process as an owner."""
-    return _name(os.getpid())
+    return _build_owner_id(os.getpid())
 
 
 def is_dead(owner: str) -> bool:
     """Whether an owner is certainly gone; False for owners on other machines."""
     parts = owner.split("|")
-    if len(parts) != 4 or parts[0] != _machine():  # noqa: PLR2004 (as in _name)
+    if len(parts) != 4 or parts[0] != _get_machine_id():  # noqa: PLR2004 (as in _name)
         return False
-    if parts[1] != _boot():
+    if parts[1] != _get_boot_id():
         return True
     pid = int(parts[2])
-    return _name(pid) != owner or _is_zombie(pid)
+    return _build_owner_id(pid) != owner or _is_zombie(pid)
 
 
 def is_alive(owner: str) -> bool:
     """Whether an owner certainly lives; False for owners on other machines."""
-    return owner.startswith(f"{_machine()}|") and not is_dead(owner)
+    return owner.startswith(f"{_get_machine_id()}|") and not is_dead(owner)
 
 
-def _name(pid: int) -> str:
+def _build_owner_id(pid: int) -> str:
     try:
-        return f"{_machine()}|{_boot()}|{pid}|{_started(pid)}"
+        return f"{_get_machine_id()}|{_get_boot_id()}|{pid}|{_get_start_time(pid)}"
     except (FileNotFoundError, ProcessLookupError, psutil.NoSuchProcess):
         return ""
 
 
-def _started(pid: int) -> str:
+def _get_start_time(pid: int) -> str:
     """In clock ticks after the boot, as proc(5) has it; elsewhere in seconds."""
     if not _BOOT_ID.exists():
         return f"{psutil.Process(pid).create_time():.2f}"
@@ -62,7 +62,7 @@ def _started(pid: int) -> str:
 
 
 @functools.lru_cache(maxsize=1)
-def _boot() -> str:
+def _get_boot_id() -> str:
     if not _BOOT_ID.exists():
         return str(round(psutil.boot_time()))
     return _BOOT_ID.read_text().strip().replace("-", "")

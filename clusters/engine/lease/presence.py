@@ -18,7 +18,7 @@ from clusters.models import Operation
 _INT4 = 2**31
 
 
-class Presence:
+class LivenessLock:
     """Held for as long as a claim is worked on."""
 
     def __init__(self) -> None:
@@ -46,7 +46,7 @@ class Presence:
             self._connection.close()
 
 
-def has_left(operation_id: uuid.UUID, fence: int) -> bool:
+def is_lock_released(operation_id: uuid.UUID, fence: int) -> bool:
     """Whether nobody holds the lock of a claim any more."""
     if connection.vendor != "postgresql":
         return False
@@ -60,7 +60,7 @@ def has_left(operation_id: uuid.UUID, fence: int) -> bool:
     return True
 
 
-def went_with_server(operation: Operation) -> bool:
+def database_restarted_since_renewal(operation: Operation) -> bool:
     """Whether the database server restarted after a lease was last renewed.
 
     The restart dropped all locks, so a missing lock says nothing about the owner.
@@ -70,7 +70,7 @@ def went_with_server(operation: Operation) -> bool:
     with connection.cursor() as cursor:
         cursor.execute("SELECT pg_postmaster_start_time()")
         (began,) = cursor.fetchone()
-    return bool(began > operation.lease_until - wiring.lease())
+    return bool(began > operation.lease_until - wiring.get_lease_duration())
 
 
 def _key(operation_id: uuid.UUID, fence: int) -> tuple[int, int]:

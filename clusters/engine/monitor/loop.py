@@ -16,7 +16,7 @@ from django.db.models.functions import Now
 
 from clusters.drivers.base import Driver
 from clusters.engine import sweep, watch, watch_stores, wiring
-from clusters.engine.gone import apart
+from clusters.engine.gone import isolate_errors
 from clusters.engine.health import claims, results
 from clusters.engine.health.listings import Listing, ListingCache
 from clusters.engine.health.results import CheckResult
@@ -163,7 +163,7 @@ class Monitor:
             results.store(batch, wait=False)
         except (IntegrityError, DataError):  # one bad result must not cost the others
             for result in batch:
-                with apart(result.cluster):
+                with isolate_errors(result.cluster):
                     results.store([result], wait=False)
 
     def _start_due(
@@ -190,12 +190,12 @@ class Monitor:
             )
             return found.listing
 
-        with apart(host):
+        with isolate_errors(host):
             watch.observe_host(host, list_host)
 
     def _check_store(self, store: Store, _now: datetime) -> None:
-        with apart(store):
-            watch_stores.look_at(store.pk)
+        with isolate_errors(store):
+            watch_stores.observe_store(store.pk)
 
     def _clean_up(self) -> None:
         for cluster_id, baseline in self._baselines.copy().items():
@@ -203,4 +203,4 @@ class Monitor:
                 self._baselines.pop(cluster_id, None)
         self.channels.close_idle()
         StateTransition.delete_expired()
-        self._slow.submit("releases", wiring.releases().remove_unused)
+        self._slow.submit("releases", wiring.get_release_store().remove_unused)

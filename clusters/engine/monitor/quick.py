@@ -19,9 +19,9 @@ from clusters.core.etcd.access import Credentials
 from clusters.core.health import ClusterState
 from clusters.core.observed import (
     NO_ANSWER,
-    InstanceSeen,
     ObservedCluster,
     ObservedHost,
+    ObservedInstance,
     RunState,
 )
 from clusters.core.spec import ClusterSpec
@@ -179,7 +179,7 @@ def _confirm_hosts(
     return start
 
 
-def _instances(host: ObservedHost) -> list[InstanceSeen]:
+def _instances(host: ObservedHost) -> list[ObservedInstance]:
     return [*host.instances.values(), *([host.dns] if host.dns else [])]
 
 
@@ -195,7 +195,7 @@ def _is_unchanged(
     return all(volume.id in listing.volumes for volume in host.volumes.values())
 
 
-def _is_listed(instance: InstanceSeen, listing: Listing) -> bool:
+def _is_listed(instance: ObservedInstance, listing: Listing) -> bool:
     listed = listing.instances.get(instance.id)
     if listed is None or listed.started_at:  # Docker lists no start time or policy
         return listed == instance

@@ -9,71 +9,78 @@ from clusters.core.errors import BackendError
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.images import full_reference
 from clusters.core.names import LABEL
-from clusters.core.observed import ObjectSeen, ObservedHost, RunState
+from clusters.core.observed import ObservedHost, ObservedObject, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.drivers.base import Driver, networks_of
-from clusters.engine.job import Tools
-from clusters.engine.observe import look_at
-from clusters.engine.preflight.conditions import clock, disk, old_data, old_instances
-from clusters.engine.preflight.versions import version_findings
+from clusters.engine.job import Backends
+from clusters.engine.observe import inspect_host
+from clusters.engine.preflight.conditions import (
+    check_clock,
+    check_disk_space,
+    check_leftover_instances,
+    check_leftover_volumes,
+)
+from clusters.engine.preflight.versions import check_version
 
 
-def findings(spec: ClusterSpec, host: str, tools: Tools) -> Iterator[Finding]:
+def check_host(spec: ClusterSpec, host: str, tools: Backends) -> Iterator[Finding]:
     """Everything about one host, in the order in which it matters."""
     driver = tools.drivers[host]
     if host == spec.hosts[0]:
-        yield from version_findings(spec)
+        yield from check_version(spec)
     try:
-        there = look_at(spec, host, tools)
-        yield from _names(spec, there, tools.installation)
-        yield from old_data(spec, there, tools.installation)
-        yield from old_instances(spec, there, tools.installation)
-        yield from _place(spec, there, tools, spec.on(host))
+        there = inspect_host(spec, host, tools)
+        yield from _check_names(spec, there, tools.installation)
+        yield from check_leftover_volumes(spec, there, tools.installation)
+        yield from check_leftover_instances(spec, there, tools.installation)
+        yield from _check_resources(spec, there, tools, spec.on(host))
         if spec.capabilities.networks:
-            yield from _network(spec, there, driver)
-        yield from clock(host, tools)
+            yield from _check_network(spec, there, driver)
+        yield from check_clock(host, tools)
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
 
 
-def place_findings(
-    spec: ClusterSpec, host: str, tools: Tools, members: Sequence[MemberSpec]
+def check_member_requirements(
+    spec: ClusterSpec, host: str, tools: Backends, members: Sequence[MemberSpec]
 ) -> Iterator[Finding]:
     """Whether a host has what some members of a cluster need to run there."""
     try:
-        yield from _place(spec, look_at(spec, host, tools), tools, members)
+        yield from _check_resources(
+            spec, inspect_host(spec, host, tools), tools, members
+        )
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
 
 
-def newcomer_findings(
-    spec: ClusterSpec, host: str, tools: Tools, members: Sequence[MemberSpec]
+def check_new_members(
+    spec: ClusterSpec, host: str, tools: Backends, members: Sequence[MemberSpec]
 ) -> Iterator[Finding]:
     """The same for members that join a cluster, whose names may be taken there."""
     driver = tools.drivers[host]
     try:
-        there = look_at(spec, host, tools)
-        yield from _names(spec, there, tools.installation)
+        there = inspect_host(spec, host, tools)
+        yield from _check_names(spec, there, tools.installation)
         if spec.capabilities.networks:
-            yield from _network(spec, there, driver)
-        yield from _place(spec, there, tools, members)
+            yield from _check_network(spec, there, driver)
+        yield from _check_resources(spec, there, tools, members)
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
 
 
-def _place(
+def _check_resources(
     spec: ClusterSpec,
     there: ObservedHost,
-    tools: Tools,
+    tools: Backends,
     members: Sequence[MemberSpec],
 ) -> Iterator[Finding]:
-    yield from _ports(spec, there, tools, members)
+    yield from _check_ports(spec, there, tools, members)
     if spec.capabilities.images:
-        yield from _image(spec, there, tools)
+        yield from _check_image(spec, there, tools)
     else:
-        yield from _binary(spec, there.name, tools.drivers[there.name])
-    yield from disk(there.name, tools, len(members))
+        yield from _check_binary(spec, there.name, tools.drivers[there.name])
+    yield from check_disk_space(there.name, tools, len(members))
 
 
 def _block(host: str, code: str, text: Text, advice: Text) -> Finding:
@@ -86,27 +93,27 @@ def _pass(host: str, code: str, text: Text) -> Finding:
     return Finding(code=code, level=FindingLevel.PASS, text=text, host=host)
 
 
-def _names(
+def _check_names(
     spec: ClusterSpec, there: ObservedHost, installation: str
 ) -> Iterator[Finding]:
     host = there.name
-    found: list[tuple[Text, ObjectSeen]] = [
+    found: list[tuple[Text, ObservedObject]] = [
         *((say("container"), seen) for seen in there.instances.values()),
         *((say("volume"), seen) for seen in there.volumes.values()),
     ]
     for kind, seen in found:
         if not seen.belongs_to(installation, spec.name):
-            yield _foreign(host, kind, seen)
+            yield _name_conflict(host, kind, seen)
     network = there.network if spec.owns_network else None
     if network and not network.belongs_to(installation, spec.name):
-        yield _foreign(host, say("network"), network)
+        yield _name_conflict(host, say("network"), network)
     elif not found:
         yield _pass(
             host, "names_free", say("All names are available on {host}.", host=host)
         )
 
 
-def _foreign(host: str, kind: Text, seen: ObjectSeen) -> Finding:
+def _name_conflict(host: str, kind: Text, seen: ObservedObject) -> Finding:
     return _block(
         host,
         "name_conflict",
@@ -126,10 +133,10 @@ def _foreign(host: str, kind: Text, seen: ObjectSeen) -> Finding:
     )
 
 
-def _ports(
+def _check_ports(
     spec: ClusterSpec,
     there: ObservedHost,
-    tools: Tools,
+    tools: Backends,
     members: Sequence[MemberSpec],
 ) -> Iterator[Finding]:
     host = there.name
@@ -166,7 +173,9 @@ def _ports(
         )
 
 
-def _image(spec: ClusterSpec, there: ObservedHost, tools: Tools) -> Iterator[Finding]:
+def _check_image(
+    spec: ClusterSpec, there: ObservedHost, tools: Backends
+) -> Iterator[Finding]:
     host = there.name
     reference = full_reference(spec.image, tools.repositories[host], spec.version)
     if there.image is not None:
@@ -185,7 +194,7 @@ def _image(spec: ClusterSpec, there: ObservedHost, tools: Tools) -> Iterator[Fin
     )
 
 
-def _network(
+def _check_network(
     spec: ClusterSpec, there: ObservedHost, driver: Driver
 ) -> Iterator[Finding]:
     host = there.name
@@ -201,7 +210,7 @@ def _network(
         )
         yield _block(host, "network_absent", text, advice)
         return
-    wrong = list(_taken_names(spec, host, driver))
+    wrong = list(_check_network_names(spec, host, driver))
     yield from wrong
     if not wrong:
         text = say(
@@ -214,13 +223,15 @@ def _network(
         yield _pass(host, "network_present", text)
 
 
-def _taken_names(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Finding]:
+def _check_network_names(
+    spec: ClusterSpec, host: str, driver: Driver
+) -> Iterator[Finding]:
     taken = networks_of(driver).names_on_network(spec.network)
     ours = {spec.instance(member) for member in spec.members}
     for member in spec.on(host):
         owner = taken.get(member.name)
         if owner and owner != spec.instance(member):
-            yield _taken(
+            yield _alias_conflict(
                 host,
                 say(
                     "On the network {network}, the name {name} belongs to {owner}, so "
@@ -234,7 +245,7 @@ def _taken_names(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Findi
         for alias in member.aliases:
             # Several members may have one name in common; no stranger has it.
             if taken.get(alias, "") not in {"", *ours}:
-                yield _taken(
+                yield _alias_conflict(
                     host,
                     say(
                         "On the network {network}, the name {name} belongs to "
@@ -252,11 +263,11 @@ def _taken_names(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Findi
                 )
 
 
-def _taken(host: str, text: Text, advice: Text) -> Finding:
+def _alias_conflict(host: str, text: Text, advice: Text) -> Finding:
     return _block(host, "alias_taken", text, advice)
 
 
-def _binary(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Finding]:
+def _check_binary(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Finding]:
     facts = driver.facts()
     if not facts.usable:
         yield _block(host, facts.code, facts.reason, facts.cure)

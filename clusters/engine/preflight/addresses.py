@@ -7,20 +7,20 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.drivers.base import NetworkDriver, networks_of
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 
 
-def address_findings(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def check_addresses(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     """The subnet of a network of the cluster's own, or the place in an existing one."""
     for host in spec.hosts if spec.capabilities.networks else ():
         driver = networks_of(tools.drivers[host])
         if spec.network:
-            yield from _inside(spec, host, driver)
+            yield from _check_addresses_in_subnet(spec, host, driver)
         elif spec.ticket.subnet and driver.find_network(spec.network_name) is None:
-            yield _subnet(spec, host, driver)
+            yield _check_subnet(spec, host, driver)
 
 
-def _subnet(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Finding:
+def _check_subnet(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Finding:
     ticket = spec.ticket
     wanted = IPv4Network(ticket.subnet)
     others = [there for there in driver.subnets() if _overlaps(wanted, there)]
@@ -59,7 +59,9 @@ def _overlaps(wanted: IPv4Network, there: str) -> bool:
         return False
 
 
-def _inside(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Iterator[Finding]:
+def _check_addresses_in_subnet(
+    spec: ClusterSpec, host: str, driver: NetworkDriver
+) -> Iterator[Finding]:
     subnet = driver.network_subnet(spec.network)
     if not subnet:
         return

@@ -4,19 +4,19 @@ from collections.abc import Iterator
 
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.names import LABEL
-from clusters.core.observed import ObjectSeen, ObservedHost
+from clusters.core.observed import ObservedHost, ObservedObject
 from clusters.core.sizes import DISK_NEEDED
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, Value, say
-from clusters.engine.job import Tools
+from clusters.engine.job import Backends
 from clusters.models import Operation
 
 _MIB = 1024**2
 # Raft does not need synchronized clocks, but leases, certificates and logs do.
-CLOCK_SECONDS = 2.0
+MAX_CLOCK_SKEW_SECONDS = 2.0
 
 
-def old_data(
+def check_leftover_volumes(
     spec: ClusterSpec, there: ObservedHost, installation: str
 ) -> Iterator[Finding]:
     """A volume of an earlier cluster of this name: a member would start on its data,
@@ -25,11 +25,13 @@ def old_data(
         volume = there.volumes.get(spec.volume(member))
         if volume is None or spec.instance(member) in there.instances:
             continue
-        if volume.belongs_to(installation, spec.name) and not _made_now(spec, volume):
-            yield _left(spec, member, volume.name)
+        if volume.belongs_to(
+            installation, spec.name
+        ) and not _belongs_to_current_cluster(spec, volume):
+            yield _leftover_volume_finding(spec, member, volume.name)
 
 
-def old_instances(
+def check_leftover_instances(
     spec: ClusterSpec, there: ObservedHost, installation: str
 ) -> Iterator[Finding]:
     """Members of an earlier cluster of this name that the database does not know,
@@ -38,7 +40,9 @@ def old_instances(
     A create would take them over, and remove them with their data if it fails.
     """
     for seen in there.instances.values():
-        if seen.belongs_to(installation, spec.name) and not _made_now(spec, seen):
+        if seen.belongs_to(installation, spec.name) and not _belongs_to_current_cluster(
+            spec, seen
+        ):
             yield Finding(
                 code="members_left",
                 level=FindingLevel.BLOCK,
@@ -57,14 +61,16 @@ def old_instances(
             )
 
 
-def _made_now(spec: ClusterSpec, seen: ObjectSeen) -> bool:
+def _belongs_to_current_cluster(spec: ClusterSpec, seen: ObservedObject) -> bool:
     """Whether an operation on the cluster that now has the name made it."""
     known = Operation.objects.filter(cluster__name=spec.name)
     made_by = seen.labels.get(f"{LABEL}.operation", "")
     return made_by in {str(pk) for pk in known.values_list("pk", flat=True)}
 
 
-def _left(spec: ClusterSpec, member: MemberSpec, volume: str) -> Finding:
+def _leftover_volume_finding(
+    spec: ClusterSpec, member: MemberSpec, volume: str
+) -> Finding:
     advice = say(
         "Choose another cluster name, or remove the data on {host} if it is no longer "
         "needed: {command}",
@@ -95,37 +101,39 @@ def _left(spec: ClusterSpec, member: MemberSpec, volume: str) -> Finding:
     )
 
 
-def clock(host: str, tools: Tools) -> Iterator[Finding]:
+def check_clock(host: str, tools: Backends) -> Iterator[Finding]:
     """How far the clock of a host is from the panel's, as it was last seen."""
     facts = tools.facts.get(host)
     if facts is None or facts.clock_ahead is None:
         return
     ahead = round(facts.clock_ahead, 1)
-    if abs(facts.clock_ahead) <= CLOCK_SECONDS:
+    if abs(facts.clock_ahead) <= MAX_CLOCK_SKEW_SECONDS:
         text = say(
             "The clock of {host} is within {seconds} s of this panel's.",
             host=host,
-            seconds=int(CLOCK_SECONDS),
+            seconds=int(MAX_CLOCK_SKEW_SECONDS),
         )
-        yield _line("clock_agrees", FindingLevel.PASS, host, text, seconds=ahead)
+        yield _build_finding(
+            "clock_agrees", FindingLevel.PASS, host, text, seconds=ahead
+        )
         return
     advice = say("Synchronize the clocks of both machines with NTP.")
-    text = _apart(host, ahead)
+    text = _format_clock_skew(host, ahead)
     yield Finding(
         code="clock_differs",
         level=FindingLevel.WARN,
         text=text,
         advice=advice,
         host=host,
-        data={"seconds": ahead, "limit": CLOCK_SECONDS},
+        data={"seconds": ahead, "limit": MAX_CLOCK_SKEW_SECONDS},
     )
 
 
-def _apart(host: str, ahead: float) -> Text:
+def _format_clock_skew(host: str, ahead: float) -> Text:
     numbers: dict[str, Value] = {
         "host": host,
         "seconds": abs(ahead),
-        "limit": int(CLOCK_SECONDS),
+        "limit": int(MAX_CLOCK_SKEW_SECONDS),
     }
     if ahead > 0:
         return say(
@@ -140,7 +148,7 @@ def _apart(host: str, ahead: float) -> Text:
     )
 
 
-def disk(host: str, tools: Tools, members: int) -> Iterator[Finding]:
+def check_disk_space(host: str, tools: Backends, members: int) -> Iterator[Finding]:
     """Whether there is room for so many members."""
     facts = tools.facts.get(host)
     if facts is None or facts.disk_free is None:
@@ -166,10 +174,10 @@ def disk(host: str, tools: Tools, members: int) -> Iterator[Finding]:
         )
         return
     text = say("{free} MiB free on {host}; {needed} MiB needed.", **numbers)
-    yield _line("disk_free", FindingLevel.PASS, host, text, **data)
+    yield _build_finding("disk_free", FindingLevel.PASS, host, text, **data)
 
 
-def _line(
+def _build_finding(
     code: str, level: FindingLevel, host: str, text: Text, **data: Value
 ) -> Finding:
     return Finding(code=code, level=level, text=text, host=host, data=data)

@@ -5,90 +5,92 @@ The same findings fill the lines of a Check and decide the first steps of a crea
 
 from collections.abc import Iterator
 
-from clusters.core.addresses import read_url
-from clusters.core.dns import zone_lines, zone_of
+from clusters.core.addresses import parse_url
+from clusters.core.dns import build_zone, zone_lines
 from clusters.core.dns.findings import zone_findings
 from clusters.core.errors import BackendError
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.meeting import StoreSeen, TokenSeen
-from clusters.core.plan.discovery import place_of
+from clusters.core.meeting import ObservedStore, ObservedToken
+from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.spec import BY_REGISTRY, BootstrapMode, ClusterSpec
 from clusters.core.text import NOTHING, Text, say
 from clusters.drivers.base import networks_of
 from clusters.engine import tickets
-from clusters.engine.job import Tools
-from clusters.engine.meeting import key_of
-from clusters.engine.preflight.addresses import address_findings
+from clusters.engine.job import Backends
+from clusters.engine.meeting import get_registry_key
+from clusters.engine.preflight.addresses import check_addresses
 
 # Raft does not need synchronized clocks, but leases, certificates and logs do.
-CLOCK_SECONDS = 1.0
+MAX_CLOCK_SKEW_SECONDS = 1.0
 NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
-def meeting_findings(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def check_discovery(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     """Everything about how the members meet, in the order in which it matters."""
     if spec.bootstrap == BootstrapMode.STATIC:
         return
     try:
         if spec.bootstrap in BY_REGISTRY:
-            yield from _registry(spec, tools)
+            yield from _check_registry(spec, tools)
             return
-        yield from address_findings(spec, tools)
+        yield from check_addresses(spec, tools)
         if spec.has_own_dns:
-            yield from _name_server(spec, tools)
+            yield from _check_dns_image(spec, tools)
         else:
-            yield from _zone(spec, tools)
+            yield from _check_zone(spec, tools)
     except BackendError as error:
-        yield _line(FindingLevel.BLOCK, error.code, error.text, error.advice)
+        yield _build_finding(FindingLevel.BLOCK, error.code, error.text, error.advice)
 
 
-def _line(
+def _build_finding(
     level: FindingLevel, code: str, text: Text, advice: Text = NOTHING
 ) -> Finding:
     return Finding(code=code, level=level, text=text, advice=advice)
 
 
-def _registry(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def _check_registry(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     registry = tools.discovery_context.registry(spec.bootstrap, spec.ticket)
     said = registry.probe()
-    yield _line(FindingLevel.PASS, "store_answers", _answers(spec, said))
-    yield from _clock(spec, said)
-    yield from _reach(spec, tools)
-    key = key_of(spec.bootstrap, spec.ticket)
+    yield _build_finding(
+        FindingLevel.PASS, "store_answers", _format_reachable(spec, said)
+    )
+    yield from _check_clock(spec, said)
+    yield from _check_store_name(spec, tools)
+    key = get_registry_key(spec.bootstrap, spec.ticket)
     if not key:
         text = say("A new token will be created at the start.")
-        yield _line(FindingLevel.PASS, "token_fresh", text)
+        yield _build_finding(FindingLevel.PASS, "token_fresh", text)
         return
-    yield from _token(spec, registry.inspect(key))
+    yield from _check_token(spec, registry.inspect(key))
 
 
-def _answers(spec: ClusterSpec, said: StoreSeen) -> Text:
+def _format_reachable(spec: ClusterSpec, said: ObservedStore) -> Text:
     if not said.version:
-        return say("{place} is reachable.", place=place_of(spec))
+        return say("{place} is reachable.", place=get_discovery_target(spec))
     return say(
         "{place} is reachable and runs etcd {version}.",
-        place=place_of(spec),
+        place=get_discovery_target(spec),
         version=said.version,
     )
 
 
-def _clock(spec: ClusterSpec, said: StoreSeen) -> Iterator[Finding]:
+def _check_clock(spec: ClusterSpec, said: ObservedStore) -> Iterator[Finding]:
     ahead = said.clock_ahead
-    if ahead is None or abs(ahead) < CLOCK_SECONDS:
+    if ahead is None or abs(ahead) < MAX_CLOCK_SKEW_SECONDS:
         return
     text = say(
         "The clock of {place} differs from this panel's by {seconds} s.",
-        place=place_of(spec),
+        place=get_discovery_target(spec),
         seconds=round(abs(ahead), 1),
     )
     advice = say("Synchronize both clocks with NTP.")
-    yield _line(FindingLevel.NOTE, "store_clock_differs", text, advice)
+    yield _build_finding(FindingLevel.NOTE, "store_clock_differs", text, advice)
 
 
-def _reach(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def _check_store_name(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     """Whether members know the name they are to dial, on the network they are on."""
     ticket = spec.ticket
-    where = read_url(ticket.url or next(iter(ticket.endpoints), "") or ticket.service)
+    where = parse_url(ticket.url or next(iter(ticket.endpoints), "") or ticket.service)
     if where is None or not spec.capabilities.networks or ticket.attach_on:
         return
     if "." in where.host:
@@ -103,7 +105,7 @@ def _reach(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
                 name=where.host,
                 owner=names[where.host],
             )
-            yield _line(FindingLevel.PASS, "store_name_known", text)
+            yield _build_finding(FindingLevel.PASS, "store_name_known", text)
             continue
         text = say(
             "On the network {network}, nothing is named {name}, so members could not "
@@ -112,68 +114,70 @@ def _reach(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
             name=where.host,
         )
         advice = say("Choose the store's network, or use another address.")
-        yield _line(FindingLevel.BLOCK, "store_name_unknown", text, advice)
+        yield _build_finding(FindingLevel.BLOCK, "store_name_unknown", text, advice)
 
 
-def _token(spec: ClusterSpec, seen: TokenSeen | None) -> Iterator[Finding]:
-    before = tickets.used_by(spec)
+def _check_token(spec: ClusterSpec, seen: ObservedToken | None) -> Iterator[Finding]:
+    before = tickets.find_previous_use(spec)
     if before is not None and before.cluster_name:
         name = before.cluster_name
         text = say("The cluster {name} already used this token.", name=name)
-        yield _line(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
+        yield _build_finding(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
     elif seen is not None and seen.registrations:
         names = ", ".join(r.name for r in seen.registrations)
         text = say("Members already registered with this token: {names}.", names=names)
-        yield _line(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
+        yield _build_finding(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
     elif before is not None:
         text = say("This token was already used or revoked.")
-        yield _line(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
+        yield _build_finding(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
     elif seen is None or seen.size is None:
-        yield from _unknown(spec)
+        yield from _check_unknown_token(spec)
     elif seen.size != str(spec.size):
         text = say(
             "The token's cluster size is {found}, but the cluster's is {size}.",
             found=seen.size[:20],
             size=spec.size,
         )
-        yield _line(FindingLevel.BLOCK, "token_size", text, NEW_TOKEN)
+        yield _build_finding(FindingLevel.BLOCK, "token_size", text, NEW_TOKEN)
     else:
         text = say("The token is unused. Its cluster size is {size}.", size=spec.size)
-        yield _line(FindingLevel.PASS, "token_fresh", text)
+        yield _build_finding(FindingLevel.PASS, "token_fresh", text)
 
 
-def _unknown(spec: ClusterSpec) -> Iterator[Finding]:
+def _check_unknown_token(spec: ClusterSpec) -> Iterator[Finding]:
     """A store's token can be written now; a service's has expired, or never was."""
     if spec.bootstrap == BootstrapMode.DISCOVERY_PUBLIC:
-        text = say("{place} does not know this token.", place=place_of(spec))
+        text = say(
+            "{place} does not know this token.", place=get_discovery_target(spec)
+        )
         advice = say("The service keeps tokens for 12 hours. Request a new one.")
-        yield _line(FindingLevel.BLOCK, "token_unknown", text, advice)
+        yield _build_finding(FindingLevel.BLOCK, "token_unknown", text, advice)
         return
     text = say(
         "The token is unused. Its cluster size will be set to {size}.", size=spec.size
     )
-    yield _line(FindingLevel.PASS, "token_fresh", text)
+    yield _build_finding(FindingLevel.PASS, "token_fresh", text)
 
 
-def _name_server(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def _check_dns_image(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     host, image = spec.hosts[0], tools.discovery_context.dns_image
     if tools.drivers[host].find_image(image) is not None:
         text = say("{reference} is on {host}.", reference=image, host=host)
-        yield _line(FindingLevel.PASS, "dns_image_present", text)
+        yield _build_finding(FindingLevel.PASS, "dns_image_present", text)
         return
     text = say(
         "{reference} is not on {host}; it will be pulled.", reference=image, host=host
     )
-    yield _line(FindingLevel.NOTE, "dns_image_absent", text)
+    yield _build_finding(FindingLevel.NOTE, "dns_image_absent", text)
 
 
-def _zone(spec: ClusterSpec, tools: Tools) -> Iterator[Finding]:
+def _check_zone(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     """Ask the very name servers that the members will ask, record by record."""
-    zone = zone_of(spec)
+    zone = build_zone(spec)
     servers = tools.discovery_context.name_servers(spec.ticket.name_servers)
     found = zone_findings(zone, servers.inspect(zone))
     yield from found
     if any(finding.level == FindingLevel.BLOCK for finding in found):
         lines = "\n".join(zone_lines(zone))
         text = say("The zone needs these records:\n{lines}", lines=lines)
-        yield _line(FindingLevel.NOTE, "zone_lines", text)
+        yield _build_finding(FindingLevel.NOTE, "zone_lines", text)

@@ -2,24 +2,28 @@
 
 from collections.abc import Iterator
 
-from clusters.core.compatibility import misfit, proxy_misfit, store_misfit
+from clusters.core.compatibility import (
+    check_mode_support,
+    check_proxy_support,
+    check_store_support,
+)
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.meeting import StoreProtocol
-from clusters.core.releases import Version, advisories, newest_known
+from clusters.core.releases import Version, get_advisories, newest_known
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
 
-def version_findings(spec: ClusterSpec) -> Iterator[Finding]:
+def check_version(spec: ClusterSpec) -> Iterator[Finding]:
     """The rules of the mode, of proxies and of stores, then what is known of it."""
     version = Version.parse(spec.version)
     if version is None:
         return
-    found = [misfit(spec.bootstrap, version)]
+    found = [check_mode_support(spec.bootstrap, version)]
     if spec.proxies:
-        found.append(proxy_misfit(spec.bootstrap, version))
+        found.append(check_proxy_support(spec.bootstrap, version))
     if spec.serves:
-        found.append(store_misfit(StoreProtocol(spec.serves), version))
+        found.append(check_store_support(StoreProtocol(spec.serves), version))
     wrong = [one for one in found if one is not None]
     for one in wrong:
         yield Finding(code=one.code, level=FindingLevel.BLOCK, text=one.text)
@@ -30,7 +34,7 @@ def version_findings(spec: ClusterSpec) -> Iterator[Finding]:
             mode=spec.bootstrap.value,
         )
         yield Finding(code="version_fits", level=FindingLevel.PASS, text=text)
-    for advisory in advisories(version):
+    for advisory in get_advisories(version):
         # Whoever asked has accepted what must be; here it is only said again.
         yield Finding(code=advisory.code, level=FindingLevel.NOTE, text=advisory.text)
     if known := newest_known(version):

@@ -5,13 +5,13 @@ from typing import Any
 
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.names import LABEL
-from clusters.core.observed import ObjectSeen
+from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.text import Text, say
 from clusters.engine.job import Job
 
 
-class Handler:
+class StepHandler:
     """One kind of step.
 
     `observe` reads the world; `evaluate` says what that means (None: the call is needed);
@@ -31,7 +31,7 @@ class Handler:
         return self.evaluate(job, seen)
 
 
-def foreign(kind: Text, seen: ObjectSeen) -> Failed:
+def name_conflict_failure(kind: Text, seen: ObservedObject) -> Failed:
     """The failure for a name that belongs to something else, which is never changed."""
     owner = seen.labels.get(f"{LABEL}.cluster")
     whose = (
@@ -60,10 +60,10 @@ NETWORK = say("network")
 VOLUME = say("volume")
 
 
-def judged(seen: Sequence[Finding], accepted: Collection[str]) -> Outcome:
+def evaluate_findings(seen: Sequence[Finding], accepted: Collection[str]) -> Outcome:
     """The outcome of findings: blocks stop the step, and so do warnings that were not
     accepted."""
-    stops = [finding for finding in seen if _stops(finding, accepted)]
+    stops = [finding for finding in seen if _is_blocking(finding, accepted)]
     if not stops:
         count = sum(f.level == FindingLevel.PASS for f in seen)
         return Done(message=say("checks passed: {count}", count=count))
@@ -82,7 +82,7 @@ def judged(seen: Sequence[Finding], accepted: Collection[str]) -> Outcome:
     )
 
 
-def _stops(finding: Finding, accepted: Collection[str]) -> bool:
+def _is_blocking(finding: Finding, accepted: Collection[str]) -> bool:
     if finding.level == FindingLevel.WARN:
         return finding.code not in accepted
     return finding.level == FindingLevel.BLOCK

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.member_rules import Seen, joining_problems
+from clusters.core.member_rules import ObservedMembers, joining_problems
 from clusters.core.observed import MemberReport
 from clusters.core.option_changes import quota_problems
 from clusters.core.outcome import Done, Outcome
@@ -11,29 +11,29 @@ from clusters.core.releases import Version
 from clusters.core.spec import BootstrapMode, ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
-from clusters.core.upgrades import gate_problems
+from clusters.core.upgrades import upgrade_path_problems
 from clusters.engine.job import Job
-from clusters.engine.preflight import newcomer_findings
-from clusters.engine.preflight.discovery import meeting_findings
+from clusters.engine.preflight import check_new_members
+from clusters.engine.preflight.discovery import check_discovery
 from clusters.engine.probes import probe_members
-from clusters.engine.steps.base import Handler, judged
+from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 
-class KeepOptions(Handler):
+class CommitOptions(StepHandler):
     """The definition follows the members, which all have the options by now."""
 
     def evaluate(self, job: Job, seen: None) -> Outcome | None:
         return Done(message=say("all members use these settings"))
 
 
-class CheckChange(Handler):
+class CheckChange(StepHandler):
     """The cluster has a quorum, and nothing is in the way of new members."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
 
     def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return judged(seen, job.accepted)
+        return evaluate_findings(seen, job.accepted)
 
 
 def _findings(job: Job) -> Iterator[Finding]:
@@ -56,7 +56,7 @@ def _findings(job: Job) -> Iterator[Finding]:
         )
         return
     if spec.former_version:
-        yield from _of_release(spec, reports)
+        yield from _check_version_change(spec, reports)
     if spec.rounds:
         data = max(said.db_size for said in reports.values())
         for found in quota_problems(spec.rounds[-1], data):
@@ -64,12 +64,12 @@ def _findings(job: Job) -> Iterator[Finding]:
     joining = [m for m in spec.peers if m.waits_to_join and m.name not in spec.named]
     if not joining:
         return
-    for found in joining_problems(spec, Seen(serving=serving), (), {}):
+    for found in joining_problems(spec, ObservedMembers(serving=serving), (), {}):
         yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
-    yield from _of_hosts(job, joining)
+    yield from _check_hosts(job, joining)
 
 
-def _of_release(
+def _check_version_change(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Iterator[Finding]:
     """All members change to another release together, with data that is sound."""
@@ -88,13 +88,13 @@ def _of_release(
     then = Version.parse(spec.version)
     running = [v for said in reports.values() if (v := Version.parse(said.version))]
     if then is not None and running and min(running) < then:
-        for found in gate_problems(min(running), then):
+        for found in upgrade_path_problems(min(running), then):
             yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
 
 
-def _of_hosts(job: Job, joining: list[MemberSpec]) -> Iterator[Finding]:
+def _check_hosts(job: Job, joining: list[MemberSpec]) -> Iterator[Finding]:
     for host in dict.fromkeys(member.host for member in joining):
         members = [member for member in joining if member.host == host]
-        yield from newcomer_findings(job.spec, host, job.backends, members)
+        yield from check_new_members(job.spec, host, job.backends, members)
     if job.spec.bootstrap == BootstrapMode.DNS_SRV and not job.spec.has_own_dns:
-        yield from meeting_findings(job.spec, job.backends)
+        yield from check_discovery(job.spec, job.backends)

@@ -5,30 +5,30 @@ from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
 from clusters.core.errors import Unavailable
-from clusters.core.snapshots import Copy
+from clusters.core.snapshots import DataComparison
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.engine.job import Tools
-from clusters.etcd.snapshots import Hashed
+from clusters.engine.job import Backends
+from clusters.etcd.snapshots import KeyspaceHash
 
 # A member that follows may be a moment behind; so may its compaction.
-_TRIES = 10
+_MAX_ATTEMPTS = 10
 _PAUSE_SECONDS = 0.2
 
 
-def hashes(
-    spec: ClusterSpec, tools: Tools, names: Collection[str], revision: int
-) -> Mapping[str, Hashed]:
+def fetch_hashes(
+    spec: ClusterSpec, tools: Backends, names: Collection[str], revision: int
+) -> Mapping[str, KeyspaceHash]:
     """What each of the members holds; whoever does not tell is left out.
 
     They are asked again until one compaction holds for all: another one gives another
     hash of the same data.
     """
-    told: dict[str, Hashed] = {}
-    for attempt in range(_TRIES):
+    told: dict[str, KeyspaceHash] = {}
+    for attempt in range(_MAX_ATTEMPTS):
         if attempt:
             threading.Event().wait(_PAUSE_SECONDS)
         with ThreadPoolExecutor(max_workers=max(len(names), 1)) as threads:
-            asked = threads.map(lambda n: _hash(spec, tools, n, revision), names)
+            asked = threads.map(lambda n: _fetch_hash(spec, tools, n, revision), names)
             answers = dict(zip(names, asked, strict=True))
         told = {name: hashed for name, hashed in answers.items() if hashed}
         compacted = {hashed.compact_revision for hashed in told.values()}
@@ -37,8 +37,8 @@ def hashes(
     return told
 
 
-def compared(
-    members: Collection[MemberSpec], told: Mapping[str, Hashed], source: str
+def compare_hashes(
+    members: Collection[MemberSpec], told: Mapping[str, KeyspaceHash], source: str
 ) -> dict[str, str]:
     """Who holds the same as the source (core.snapshots.Copy)."""
     own = told[source]
@@ -46,14 +46,18 @@ def compared(
     for member in members:
         hashed = told.get(member.name)
         if hashed is None or hashed.compact_revision != own.compact_revision:
-            held[member.name] = Copy.SILENT.value
+            held[member.name] = DataComparison.SILENT.value
         else:
             same = hashed.hash_kv == own.hash_kv
-            held[member.name] = (Copy.SAME if same else Copy.OTHER).value
+            held[member.name] = (
+                DataComparison.SAME if same else DataComparison.OTHER
+            ).value
     return held
 
 
-def _hash(spec: ClusterSpec, tools: Tools, name: str, revision: int) -> Hashed | None:
+def _fetch_hash(
+    spec: ClusterSpec, tools: Backends, name: str, revision: int
+) -> KeyspaceHash | None:
     try:
         return tools.etcd(spec).snapshots(name).hashed(revision)
     except Unavailable:

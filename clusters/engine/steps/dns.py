@@ -1,18 +1,18 @@
 """Steps about the name server that the panel runs for one cluster."""
 
-from clusters.core.dns import zone_of
+from clusters.core.dns import build_zone
 from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_file
 from clusters.core.dns.findings import zone_findings
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.labels import spec_hash
 from clusters.core.names import LABEL
-from clusters.core.observed import InstanceSeen, RunState
+from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_PIN
 from clusters.core.text import say
-from clusters.drivers.base import Service, services_of
+from clusters.drivers.base import ServiceSpec, services_of
 from clusters.engine.job import Job
-from clusters.engine.steps.base import CONTAINER, Handler, foreign
+from clusters.engine.steps.base import CONTAINER, StepHandler, name_conflict_failure
 
 POLL_SECONDS = 0.05
 DNS_PORT = 53
@@ -20,31 +20,31 @@ DNS_PORT = 53
 _SERIAL = 1
 
 
-class DnsHandler(Handler):
+class DnsHandler(StepHandler):
     """A step about the container of the name server."""
 
-    def observe(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
 
 
 class CreateDns(DnsHandler):
     """Made, with the zone of this cluster."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
-            return foreign(CONTAINER, seen)
+            return name_conflict_failure(CONTAINER, seen)
         return Done(message=say("{name} is created", name=seen.name))
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
-        services_of(job.driver).create_service(service(job))
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
+        services_of(job.driver).create_service(build_dns_service(job))
 
 
 class StartDns(DnsHandler):
     """Running, with its files in it."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is None:
             return Failed(
                 code="dns_lost",
@@ -52,16 +52,16 @@ class StartDns(DnsHandler):
                 advice=say("Retry the operation to create what is missing."),
             )
         if not job.owns(seen):
-            return foreign(CONTAINER, seen)
+            return name_conflict_failure(CONTAINER, seen)
         if seen.state == RunState.RUNNING:
             return Done(message=say("started {when}", when=seen.started_at[:19]))
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None and job.owns(seen):
-            services_of(job.driver).start_service(seen.id, files(job))
+            services_of(job.driver).start_service(seen.id, build_dns_files(job))
 
-    def verify(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
             return Failed(
                 code="dns_exited",
@@ -72,7 +72,7 @@ class StartDns(DnsHandler):
         return self.evaluate(job, seen)
 
 
-class AwaitDns(Handler):
+class AwaitDns(StepHandler):
     """Every record is answered as planned, before the first member asks."""
 
     def observe(self, job: Job) -> tuple[Finding, ...] | None:
@@ -81,7 +81,7 @@ class AwaitDns(Handler):
             seen = job.driver.find_instance(job.step.target)
             runs = seen is not None and seen.state == RunState.RUNNING
             return () if runs else None
-        zone = zone_of(job.spec)
+        zone = build_zone(job.spec)
         servers = job.backends.discovery_context.name_servers((address,))
         return zone_findings(zone, servers.inspect(zone))
 
@@ -103,7 +103,7 @@ class AwaitDns(Handler):
 class RemoveDns(DnsHandler):
     """Gone; it keeps no data."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("removed"))
         if not job.owns(seen):
@@ -115,30 +115,30 @@ class RemoveDns(DnsHandler):
             )
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None and job.owns(seen):
             job.driver.remove_instance(seen.id)
 
 
-def service(job: Job) -> Service:
+def build_dns_service(job: Job) -> ServiceSpec:
     """Everything that makes the name server what it is."""
     spec = job.spec
     image = job.images.get(DNS_PIN, job.backends.discovery_context.dns_image)
-    mark = spec_hash({"image": image, "files": files(job)})
-    return Service(
+    mark = spec_hash({"image": image, "files": build_dns_files(job)})
+    return ServiceSpec(
         name=spec.dns_instance,
         image=image,
         address=spec.ticket.dns_address,
         network=spec.network_name,
         command=("-conf", COREFILE_PATH),
         labels=job.labels | {f"{LABEL}.spec": mark},
-        files=files(job),
+        files=build_dns_files(job),
         published_udp=DNS_PORT,
     )
 
 
-def files(job: Job) -> dict[str, str]:
-    zone = zone_of(job.spec)
+def build_dns_files(job: Job) -> dict[str, str]:
+    zone = build_zone(job.spec)
     return {
         COREFILE_PATH: corefile(zone.domain),
         ZONE_PATH: zone_file(zone, _SERIAL, job.spec.ticket.dns_address),

@@ -5,17 +5,17 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from clusters.core.diagnosis import (
-    FOR_GOOD,
     LINES_TO_READ,
+    PERMANENT_CAUSES,
     Explanation,
-    evidence,
-    explain,
-    explain_any,
+    explain_log,
+    explain_logs,
+    select_evidence,
 )
 from clusters.core.diagnosis.causes import Remedy
 from clusters.core.errors import BackendError
-from clusters.core.health import POLL_SECONDS, formation
-from clusters.core.observed import InstanceSeen, MemberReport, RunState
+from clusters.core.health import POLL_SECONDS, check_formation
+from clusters.core.observed import MemberReport, ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.releases import Version
@@ -23,52 +23,52 @@ from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.core.writes import write_failed
-from clusters.engine.belonging import serves_here
+from clusters.engine.belonging import is_member_serving
 from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
-from clusters.engine.steps.base import Handler
-from clusters.engine.steps.members import exited
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.members import exit_failure
 
 # For a second probe, before a missing answer fails an operation.
-PATIENT_TIMEOUT = 5.0
+EXTENDED_PROBE_TIMEOUT = 5.0
 _ETCD_ERRORS = range(1, 126)
 _DOWN = (RunState.EXITED, RunState.RESTARTING)
 WAITS_FOR_QUORUM = (StepKind.AWAIT_HEALTH, StepKind.AWAIT_MEMBER)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Gathering:
+class ProbeResults:
     """What the members said, and those that have ended."""
 
     reports: Mapping[str, MemberReport]
-    ended: tuple[InstanceSeen, ...]
+    ended: tuple[ObservedInstance, ...]
 
 
-class AwaitHealth(Handler):
+class AwaitHealth(StepHandler):
     """Every member answers a linearizable read and lists exactly the planned ones."""
 
-    def observe(self, job: Job) -> Gathering:
+    def observe(self, job: Job) -> ProbeResults:
         reports = probe_members(job.spec, job.backends)
         job.reports.update(reports)
         silent = [m for m in job.spec.peers if not reports[m.name].reachable]
         found = [_instance(job, member) for member in silent]
         ended = [seen for seen in found if seen and seen.state == RunState.EXITED]
-        return Gathering(reports=reports, ended=tuple(ended))
+        return ProbeResults(reports=reports, ended=tuple(ended))
 
-    def evaluate(self, job: Job, seen: Gathering) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ProbeResults) -> Outcome | None:
         for ended in seen.ended:
-            if not _gets_restart(job, ended):
-                return exited(job, ended.name, ended)
-        return None if seen.ended else formation(job.spec, seen.reports)
+            if not _should_restart(job, ended):
+                return exit_failure(job, ended.name, ended)
+        return None if seen.ended else check_formation(job.spec, seen.reports)
 
-    def apply(self, job: Job, seen: Gathering) -> None:
+    def apply(self, job: Job, seen: ProbeResults) -> None:
         for ended in seen.ended:
             job.scratch[ended.name] = "restarted"
             host = job.spec.member(ended.member).host
             job.backends.drivers[host].start_instance(ended.id)
 
 
-def _gets_restart(job: Job, ended: InstanceSeen) -> bool:
+def _should_restart(job: Job, ended: ObservedInstance) -> bool:
     """A restored member is started once more if a signal or a reboot stopped it."""
     was_stopped = ended.exit_code not in _ETCD_ERRORS
     return (
@@ -76,35 +76,38 @@ def _gets_restart(job: Job, ended: InstanceSeen) -> bool:
     )
 
 
-class AwaitMember(Handler):
+class AwaitMember(StepHandler):
     """One member that came back answers a linearizable read again."""
 
-    def observe(self, job: Job) -> Gathering:
+    def observe(self, job: Job) -> ProbeResults:
         report = job.etcd.probe(job.member.name, PROBE_TIMEOUT)
         # While a stranger has its port, it is the member itself that has ended.
         is_there = report.reachable and not report.serves
-        is_there = is_there or serves_here(job.spec, job.member, report)
+        is_there = is_there or is_member_serving(job.spec, job.member, report)
         seen = None if is_there else _instance(job, job.member)
         ended = (seen,) if seen and seen.state in _DOWN else ()
-        return Gathering(reports={job.member.name: report}, ended=ended)
+        return ProbeResults(reports={job.member.name: report}, ended=ended)
 
-    def evaluate(self, job: Job, seen: Gathering) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ProbeResults) -> Outcome | None:
         if seen.ended:
-            problem = exited(job, job.instance, seen.ended[0])
+            problem = exit_failure(job, job.instance, seen.ended[0])
             # An engine starts it again, which may help unless it is this.
-            if seen.ended[0].state == RunState.EXITED or problem.code in FOR_GOOD:
-                return _with_standing(job, problem)
-        if serves_here(job.spec, job.member, seen.reports[job.member.name]):
+            if (
+                seen.ended[0].state == RunState.EXITED
+                or problem.code in PERMANENT_CAUSES
+            ):
+                return _with_quorum_status(job, problem)
+        if is_member_serving(job.spec, job.member, seen.reports[job.member.name]):
             found = seen.reports[job.member.name].version
             known = {None, Version.parse(job.spec.version)}
             if job.spec.has_new_image and Version.parse(found) not in known:
-                return _other_release(job, found)
+                return _wrong_version_failure(job, found)
             return Done(message=say("{name} is serving", name=job.member.name))
         why = say("{name} is not serving yet", name=job.member.name)
         return NotYet(why=why, retry_in=POLL_SECONDS)
 
 
-def _other_release(job: Job, found: str) -> Failed:
+def _wrong_version_failure(job: Job, found: str) -> Failed:
     """Once all members had it, no way might lead back."""
     return Failed(
         code="image_version_differs",
@@ -119,7 +122,7 @@ def _other_release(job: Job, found: str) -> Failed:
     )
 
 
-def probe_patiently(
+def probe_with_retry(
     job: Job, is_usable: Callable[[MemberReport], bool]
 ) -> dict[str, MemberReport]:
     """For a step that fails without a usable member: ask again, with more time.
@@ -129,20 +132,20 @@ def probe_patiently(
     reports = probe_members(job.spec, job.backends)
     if any(map(is_usable, reports.values())):
         return reports
-    return probe_members(job.spec, job.backends, PATIENT_TIMEOUT)
+    return probe_members(job.spec, job.backends, EXTENDED_PROBE_TIMEOUT)
 
 
-def _instance(job: Job, member: MemberSpec) -> InstanceSeen | None:
+def _instance(job: Job, member: MemberSpec) -> ObservedInstance | None:
     return job.backends.drivers[member.host].find_instance(job.spec.instance(member))
 
 
-def late(job: Job, outcome: NotYet, seconds: int) -> Failed:
+def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
     """The failure of a step that ran out of time, explained by the logs of silent
     members."""
     if job.step.kind == StepKind.AWAIT_REGISTRATION:
-        return _not_registered(job, outcome, seconds)
+        return _registration_timeout_failure(job, outcome, seconds)
     if job.step.kind == StepKind.AWAIT_MEMBER:
-        return _not_back(job, seconds)
+        return _member_timeout_failure(job, seconds)
     if job.step.kind in {StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES}:
         return write_failed(job.spec, outcome.why)
     if job.step.kind not in WAITS_FOR_QUORUM:
@@ -151,7 +154,7 @@ def late(job: Job, outcome: NotYet, seconds: int) -> Failed:
             why=say("After {seconds} s: {why}", seconds=seconds, why=outcome.why),
             advice=say("Check that the host is reachable, then retry."),
         )
-    found, lines = _last_words(job)
+    found, lines = _diagnose_logs(job)
     why = say("No quorum after {seconds} s: {why}", seconds=seconds, why=outcome.why)
     return Failed(
         code="quorum_timeout",
@@ -162,12 +165,12 @@ def late(job: Job, outcome: NotYet, seconds: int) -> Failed:
     )
 
 
-def _not_back(job: Job, seconds: int) -> Failed:
+def _member_timeout_failure(job: Job, seconds: int) -> Failed:
     """One member that a repair started; the others may do without it."""
     lines: tuple[str, ...] = ()
     with suppress(BackendError):
         lines = job.driver.log_tail(job.instance, LINES_TO_READ)
-    found = explain(lines)
+    found = explain_log(lines)
     why = say(
         "{name} is not serving after {seconds} s.",
         name=job.member.name,
@@ -177,13 +180,13 @@ def _not_back(job: Job, seconds: int) -> Failed:
         code=found.code if found else "quorum_timeout",
         why=say("{first} {then}", first=why, then=found.cause) if found else why,
         advice=found.advice if found else say("See its last log lines below."),
-        evidence=evidence(lines, found),
+        evidence=select_evidence(lines, found),
         remedy=found.remedy if found else "",
     )
-    return _with_standing(job, problem)
+    return _with_quorum_status(job, problem)
 
 
-def _with_standing(job: Job, problem: Failed) -> Failed:
+def _with_quorum_status(job: Job, problem: Failed) -> Failed:
     """The same, and whether the cluster works without the member."""
     reports = probe_members(job.spec, job.backends)
     serving = sum(report.serves for report in reports.values())
@@ -199,9 +202,9 @@ def _with_standing(job: Job, problem: Failed) -> Failed:
     return replace(problem, why=say("{first} {then}", first=problem.why, then=standing))
 
 
-def _not_registered(job: Job, outcome: NotYet, seconds: int) -> Failed:
+def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
     """Members wait without a time limit, and log nothing when their store is gone."""
-    found, lines = _last_words(job)
+    found, lines = _diagnose_logs(job)
     if found and found.code == "discovery_waiting":
         found = None  # which `outcome` says better, from the registry itself
     why = say("After {seconds} s: {why}", seconds=seconds, why=outcome.why)
@@ -218,14 +221,14 @@ def _not_registered(job: Job, outcome: NotYet, seconds: int) -> Failed:
     )
 
 
-def _last_words(job: Job) -> tuple[Explanation | None, tuple[str, ...]]:
+def _diagnose_logs(job: Job) -> tuple[Explanation | None, tuple[str, ...]]:
     """What the silent members' logs say, and their last lines."""
-    logs = list(_silent_logs(job))
-    found = explain_any(logs)
-    return found, tuple(line for log in logs for line in evidence(log, found))
+    logs = list(_read_unresponsive_logs(job))
+    found = explain_logs(logs)
+    return found, tuple(line for log in logs for line in select_evidence(log, found))
 
 
-def _silent_logs(job: Job) -> Iterator[tuple[str, ...]]:
+def _read_unresponsive_logs(job: Job) -> Iterator[tuple[str, ...]]:
     reports = probe_members(job.spec, job.backends)
     for member in job.spec.peers:
         if reports[member.name].serves:

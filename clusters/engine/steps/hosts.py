@@ -4,21 +4,21 @@ from clusters.core.findings import Finding
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
 from clusters.engine.job import Job
-from clusters.engine.preflight import findings
-from clusters.engine.steps.base import Handler, judged
+from clusters.engine.preflight import check_host
+from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 
-class CheckHost(Handler):
+class CheckHost(StepHandler):
     """Nothing may be in the way before the first change."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
-        return tuple(findings(job.spec, job.step.host, job.backends))
+        return tuple(check_host(job.spec, job.step.host, job.backends))
 
     def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return judged(seen, job.accepted)
+        return evaluate_findings(seen, job.accepted)
 
 
-class ForgetCluster(Handler):
+class ForgetCluster(StepHandler):
     """The definition and its ports; the journal removes them with the record."""
 
     def evaluate(self, job: Job, seen: object) -> Outcome | None:

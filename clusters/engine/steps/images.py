@@ -1,15 +1,15 @@
 """The image that all members of a host run."""
 
 from clusters.core.images import full_reference
-from clusters.core.observed import ImageSeen
+from clusters.core.observed import ObservedImage
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_IMAGE
 from clusters.core.text import say
 from clusters.engine.job import Job
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 
 
-def reference(job: Job) -> str:
+def get_image_reference(job: Job) -> str:
     """What is pulled on the host of this step."""
     if not job.spec.capabilities.images:
         return job.spec.version
@@ -19,13 +19,13 @@ def reference(job: Job) -> str:
     return full_reference(job.spec.image, repository, job.spec.version)
 
 
-class PullImage(Handler):
+class PullImage(StepHandler):
     """Fetch the image, and pin what was fetched."""
 
-    def observe(self, job: Job) -> ImageSeen | None:
-        return job.driver.find_image(reference(job))
+    def observe(self, job: Job) -> ObservedImage | None:
+        return job.driver.find_image(get_image_reference(job))
 
-    def evaluate(self, job: Job, seen: ImageSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedImage | None) -> Outcome | None:
         if seen is None:
             return None
         return Done(
@@ -35,10 +35,10 @@ class PullImage(Handler):
             result={"pinned": seen.pinned},
         )
 
-    def apply(self, job: Job, seen: ImageSeen | None) -> None:
-        job.driver.pull_image(reference(job), job.progress, job.stop)
+    def apply(self, job: Job, seen: ObservedImage | None) -> None:
+        job.driver.pull_image(get_image_reference(job), job.progress, job.stop)
 
-    def verify(self, job: Job, seen: ImageSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: ObservedImage | None) -> Outcome | None:
         if seen is None and job.stop():
             return NotYet(why=say("the pull was cancelled"), retry_in=1.0)
         return self.evaluate(job, seen)

@@ -4,17 +4,17 @@ from clusters.core.errors import Unavailable
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.text import say
 from clusters.engine.job import Job
-from clusters.engine.steps.base import Handler
-from clusters.engine.steps.membership import Listed, ask_voter
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.membership import MembershipState, fetch_membership
 
 
-class MoveLeader(Handler):
+class MoveLeader(StepHandler):
     """A member leads that somebody has chosen."""
 
-    def observe(self, job: Job) -> Listed:
-        return ask_voter(job)
+    def observe(self, job: Job) -> MembershipState:
+        return fetch_membership(job)
 
-    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
+    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
         name, chosen = job.member.name, seen.by_name.get(job.member.name, 0)
         if chosen and seen.leader == chosen:
             return Done(message=say("{name} is the leader", name=name))
@@ -26,34 +26,34 @@ class MoveLeader(Handler):
             advice=say("Start it first, or choose another member."),
         )
 
-    def apply(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: MembershipState) -> None:
         seen.calls.move_leader(seen.by_name[job.member.name])
 
 
-class HandOver(Handler):
+class HandOverLeadership(StepHandler):
     """A member that goes does not lead: writes pause less than for an election."""
 
-    def observe(self, job: Job) -> Listed | None:
+    def observe(self, job: Job) -> MembershipState | None:
         try:
-            return ask_voter(job)
+            return fetch_membership(job)
         except Unavailable:  # without a quorum nobody leads
             return None
 
-    def evaluate(self, job: Job, seen: Listed | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: MembershipState | None) -> Outcome | None:
         name = job.member.name
         if seen is None or seen.leader != seen.by_name.get(name, 0):
             return Done(message=say("{name} is not the leader", name=name))
-        if _successor(job, seen) is None:
+        if _choose_successor(job, seen) is None:
             return Done(message=say("no other member can become the leader"))
         return None
 
-    def apply(self, job: Job, seen: Listed | None) -> None:
-        successor = _successor(job, seen) if seen else None
+    def apply(self, job: Job, seen: MembershipState | None) -> None:
+        successor = _choose_successor(job, seen) if seen else None
         if seen and successor is not None:
             seen.calls.move_leader(successor)
 
 
-def _successor(job: Job, seen: Listed) -> int | None:
+def _choose_successor(job: Job, seen: MembershipState) -> int | None:
     """A voter that serves, and rather one that stays."""
     others = {
         name: identity

@@ -4,14 +4,14 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import NO_LEADER, MemberReport
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.etcd.logins import login_needed, login_refused
+from clusters.etcd.logins import credentials_rejected_error, credentials_required_error
 from clusters.models import Cluster
 from clusters.models.cluster_login import LoginLostError
 
 NO_QUORUM, UNANSWERED = "login_without_quorum", "login_unanswered"
 
 
-def shut_out(spec: ClusterSpec, said: MemberReport) -> BackendError | None:
+def get_auth_error(spec: ClusterSpec, said: MemberReport) -> BackendError | None:
     """Why a member does not let the panel in; None when it does, or wants no login."""
     if not said.wants_login or said.is_authenticated:
         return None
@@ -20,16 +20,18 @@ def shut_out(spec: ClusterSpec, said: MemberReport) -> BackendError | None:
     except LoginLostError as error:
         return error
     if login is None or said.is_login_refused:
-        return login_refused(login) if login else login_needed()
+        return (
+            credentials_rejected_error(login) if login else credentials_required_error()
+        )
     if said.error == NO_LEADER:
-        return without_quorum()
+        return no_quorum_auth_error()
     text = say(
         "{name} has not answered the authentication request yet.", name=said.endpoint
     )
     return Unavailable(text, code=UNANSWERED)
 
 
-def without_quorum() -> Unavailable:
+def no_quorum_auth_error() -> Unavailable:
     return Unavailable(
         say("etcd cannot authenticate users without a quorum."),
         code=NO_QUORUM,

@@ -4,43 +4,43 @@ from dataclasses import replace
 
 from clusters.core.errors import Unavailable
 from clusters.core.findings import Finding
-from clusters.core.health import formation
-from clusters.core.meeting import Ticket, TokenSeen
-from clusters.core.observed import InstanceSeen
+from clusters.core.health import check_formation
+from clusters.core.meeting import DiscoveryConfig, ObservedToken
+from clusters.core.observed import ObservedInstance
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import say
 from clusters.discovery.base import Registry
 from clusters.engine import tickets
 from clusters.engine.job import Job
-from clusters.engine.meeting import key_of
-from clusters.engine.preflight.discovery import meeting_findings
-from clusters.engine.steps.base import Handler, judged
+from clusters.engine.meeting import get_registry_key
+from clusters.engine.preflight.discovery import check_discovery
+from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 POLL_SECONDS = 0.05
 
 
-class CheckDiscovery(Handler):
+class CheckDiscovery(StepHandler):
     """Nothing may be wrong with the place where members meet."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
-        return tuple(meeting_findings(job.spec, job.backends))
+        return tuple(check_discovery(job.spec, job.backends))
 
     def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return judged(seen, job.accepted)
+        return evaluate_findings(seen, job.accepted)
 
 
-class PrepareTicket(Handler):
+class PrepareToken(StepHandler):
     """A token that nobody has used, with the size of the cluster."""
 
-    def observe(self, job: Job) -> TokenSeen | None:
-        key = key_of(job.spec.bootstrap, _ticket(job))
+    def observe(self, job: Job) -> ObservedToken | None:
+        key = get_registry_key(job.spec.bootstrap, _get_discovery_config(job))
         return _registry(job).inspect(key) if key else None
 
-    def evaluate(self, job: Job, seen: TokenSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedToken | None) -> Outcome | None:
         if seen is None or (seen.size is None and seen.is_fresh):
             return None
-        problem = token_problem(job, seen)
+        problem = validate_token(job, seen)
         if problem is not None:
             return problem
         place = job.step.target
@@ -49,18 +49,18 @@ class PrepareTicket(Handler):
             place=place,
             size=job.spec.size,
         )
-        return Done(message=message, result={"url": _ticket(job).url})
+        return Done(message=message, result={"url": _get_discovery_config(job).url})
 
-    def apply(self, job: Job, seen: TokenSeen | None) -> None:
-        spec, ticket = job.spec, _ticket(job)
+    def apply(self, job: Job, seen: ObservedToken | None) -> None:
+        spec, ticket = job.spec, _get_discovery_config(job)
         if spec.bootstrap != BootstrapMode.DISCOVERY_PUBLIC:
-            key = key_of(spec.bootstrap, ticket)
+            key = get_registry_key(spec.bootstrap, ticket)
             job.backends.discovery_context.store(ticket).write_size(key, spec.size)
         elif not ticket.url:
             issuer = job.backends.discovery_context.issuer(ticket.service)
             job.scratch["url"] = issuer.create_token(spec.size)
 
-    def verify(self, job: Job, seen: TokenSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: ObservedToken | None) -> Outcome | None:
         if seen is None:
             return Failed(
                 code="token_gone",
@@ -70,31 +70,33 @@ class PrepareTicket(Handler):
         return self.evaluate(job, seen)
 
 
-class AwaitRegistration(Handler):
+class AwaitRegistration(StepHandler):
     """Every member has registered, by the word of the registry.
 
     A registry that dies when all have registered has done what it was for: whether the
     cluster has formed is then the members' word alone.
     """
 
-    def observe(self, job: Job) -> TokenSeen | Unavailable | None:
+    def observe(self, job: Job) -> ObservedToken | Unavailable | None:
         try:
-            seen = _registry(job).inspect(key_of(job.spec.bootstrap, job.spec.ticket))
+            seen = _registry(job).inspect(
+                get_registry_key(job.spec.bootstrap, job.spec.ticket)
+            )
         except Unavailable as error:
             return error
         names = "" if seen is None else ",".join(r.name for r in seen.registrations)
         if seen is not None and job.scratch.get("registered") != names:
-            tickets.note_registrations(job.spec, seen)
+            tickets.record_cluster_registrations(job.spec, seen)
             job.scratch["registered"] = names
         return seen
 
     def evaluate(
-        self, job: Job, seen: TokenSeen | Unavailable | None
+        self, job: Job, seen: ObservedToken | Unavailable | None
     ) -> Outcome | None:
         spec = job.spec
         came = list(filter(None, job.scratch.get("registered", "").split(",")))
         awaited = [m.name for m in spec.voters if m.name not in came]
-        if not awaited or isinstance(formation(spec, job.reports), Done):
+        if not awaited or isinstance(check_formation(spec, job.reports), Done):
             names = ", ".join(came) or "-"
             return Done(message=say("registered: {names}", names=names))
         count = spec.size - len(awaited)
@@ -114,14 +116,14 @@ class AwaitRegistration(Handler):
         )
 
 
-class AttachStore(Handler):
+class AttachStore(StepHandler):
     """The store's container is on the members' network as long as they need it."""
 
-    def observe(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
-        if seen is None or not owned(job, seen):
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
+        if seen is None or not _is_own_store(job, seen):
             return Failed(
                 code="store_gone",
                 why=say("The store {name} does not exist.", name=job.step.target),
@@ -133,32 +135,32 @@ class AttachStore(Handler):
             )
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None:
             names = (job.step.target,)
             job.networks.connect_instance(_network(job), seen.id, names)
 
 
-class DetachStore(Handler):
+class DetachStore(StepHandler):
     """The store's container leaves the members' network again."""
 
-    def observe(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
-        there = seen is not None and owned(job, seen)
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
+        there = seen is not None and _is_own_store(job, seen)
         if seen is None or not there or _network(job) not in seen.networks:
             return Done(
                 message=say("not connected to the network {name}", name=_network(job))
             )
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None:
             job.networks.disconnect_instance(_network(job), seen.id)
 
 
-def token_problem(job: Job, seen: TokenSeen) -> Failed | None:
+def validate_token(job: Job, seen: ObservedToken) -> Failed | None:
     """Why a token cannot be this cluster's."""
     size = job.spec.size
     if seen.registrations:
@@ -178,11 +180,11 @@ def token_problem(job: Job, seen: TokenSeen) -> Failed | None:
 NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
-def owned(job: Job, seen: InstanceSeen) -> bool:
+def _is_own_store(job: Job, seen: ObservedInstance) -> bool:
     return seen.belongs_to(job.backends.installation, job.step.target)
 
 
-def _ticket(job: Job) -> Ticket:
+def _get_discovery_config(job: Job) -> DiscoveryConfig:
     """The ticket, with the URL that the service gave a moment ago."""
     given = job.scratch.get("url", "")
     return replace(job.spec.ticket, url=given) if given else job.spec.ticket

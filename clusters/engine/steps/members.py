@@ -4,43 +4,43 @@ from typing import Any
 
 from clusters.core import lost
 from clusters.core.container import network_aliases
-from clusters.core.diagnosis import LINES_TO_READ, evidence, explain
-from clusters.core.diagnosis.exits import how_ended
+from clusters.core.diagnosis import LINES_TO_READ, explain_log, select_evidence
+from clusters.core.diagnosis.exits import describe_exit
 from clusters.core.diagnosis.log_lines import read_line
-from clusters.core.drift import RESTARTS_BY_ITSELF
+from clusters.core.drift import RESTART_POLICY
 from clusters.core.errors import BackendError
-from clusters.core.flags import member_flags, moved_flags, start_flags
+from clusters.core.flags import member_flags, relocate_flag_paths, start_flags
 from clusters.core.labels import spec_hash
 from clusters.core.names import LABEL
-from clusters.core.observed import InstanceSeen, ObjectSeen, RunState
+from clusters.core.observed import ObservedInstance, ObservedObject, RunState
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.drivers.base import Launch, restarts_of
+from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
-from clusters.engine.steps.base import CONTAINER, Handler, foreign
+from clusters.engine.steps.base import CONTAINER, StepHandler, name_conflict_failure
 
 # After this time the other members start, even if the first one does not answer yet.
-LEAD_SECONDS = 1.5
-_BY_ITSELF = range(126)
+HEAD_START_SECONDS = 1.5
+_ETCD_EXIT_CODES = range(126)
 
 
-class MemberHandler(Handler):
+class MemberHandler(StepHandler):
     """A step about the instance of one member."""
 
-    def observe(self, job: Job) -> InstanceSeen | None:
+    def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.instance)
 
 
 class CreateMember(MemberHandler):
     """Create the instance without starting it: members start together."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
-            return foreign(CONTAINER, seen)
-        if seen.spec_hash == launch(job, seen.moved).labels[f"{LABEL}.spec"]:
+            return name_conflict_failure(CONTAINER, seen)
+        if seen.spec_hash == build_launch(job, seen.moved).labels[f"{LABEL}.spec"]:
             return Done(message=say("{name} is created", name=seen.name))
         if seen.state == RunState.CREATED:
             return None  # an earlier attempt with other settings: made anew
@@ -53,9 +53,9 @@ class CreateMember(MemberHandler):
             advice=say("Delete the cluster, or find out what changed the member."),
         )
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is None:
-            job.driver.create_instance(launch(job))
+            job.driver.create_instance(build_launch(job))
         elif job.owns(seen):
             job.driver.remove_instance(seen.id)
 
@@ -63,33 +63,37 @@ class CreateMember(MemberHandler):
 class StartMember(MemberHandler):
     """Start the instance; an immediate exit is explained by its last log lines."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
-        return missing(job, seen) or _running(seen) or _emptied(job, seen)
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
+        return (
+            missing_instance_failure(job, seen)
+            or _done_if_running(seen)
+            or _empty_volume_failure(job, seen)
+        )
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None and job.owns(seen):
             if files := job.backends.discovery_context.access.files:
                 job.driver.put_files(seen.id, files)
             job.driver.start_instance(seen.id)
-            _await_lead(job)
+            _await_first_member(job)
 
-    def verify(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def verify(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
-            return exited(job, job.instance, seen)
+            return exit_failure(job, job.instance, seen)
         return self.evaluate(job, seen)
 
 
 class SetRestartPolicy(MemberHandler):
     """The host may restart the member from now on."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
-        if (gone := missing(job, seen)) is not None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
+        if (gone := missing_instance_failure(job, seen)) is not None:
             return gone
-        if seen is not None and seen.restart_policy == RESTARTS_BY_ITSELF:
+        if seen is not None and seen.restart_policy == RESTART_POLICY:
             return Done(message=say("restarts automatically"))
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None and job.owns(seen):
             restarts_of(job.driver).set_restart_policy(seen.id)
 
@@ -97,31 +101,31 @@ class SetRestartPolicy(MemberHandler):
 class UnsetRestartPolicy(MemberHandler):
     """The host leaves the member stopped once it has ended: it is to go."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is None or not job.owns(seen):
             return Done(message=say("there is nothing to restart"))
         if seen.restart_policy in {"", "no"}:
             return Done(message=say("does not restart automatically"))
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None and job.owns(seen):
             restarts_of(job.driver).set_restart_policy(seen.id, restarts=False)
 
 
-class ForgetMember(Handler):
+class ForgetMember(StepHandler):
     """The definition has one member less; of its data it knows as long as it is there.
 
     A host that is away may have some, and is asked when that is to be removed.
     """
 
-    def observe(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObservedObject | None:
         try:
             return job.driver.find_volume(job.volume)
         except BackendError:
-            return ObjectSeen(id=job.volume, name=job.volume, labels=job.labels)
+            return ObservedObject(id=job.volume, name=job.volume, labels=job.labels)
 
-    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
         kept = job.volume if seen is not None and job.owns(seen) else ""
         text = say("{name} is no longer a member", name=job.member.name)
         return Done(message=text, result={"volume": kept})
@@ -130,7 +134,7 @@ class ForgetMember(Handler):
 class RemoveMember(MemberHandler):
     """Stop and remove the instance; its data is a separate step."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("removed"))
         if not job.owns(seen):
@@ -142,12 +146,12 @@ class RemoveMember(MemberHandler):
             )
         return None
 
-    def apply(self, job: Job, seen: InstanceSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
         if seen is not None and job.owns(seen):
             job.driver.remove_instance(seen.id)
 
 
-def launch(job: Job, moved: tuple[str, str] = ("", "")) -> Launch:
+def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
     """Everything that makes the member what it is, and the hash of it: as it was made,
     if the folder of its host has moved since."""
     spec, member = job.spec, job.member
@@ -177,82 +181,82 @@ def launch(job: Job, moved: tuple[str, str] = ("", "")) -> Launch:
     # Without them the hash is that of earlier versions.
     own = {"memory": spec.memory, "cpus": spec.cpus, "own_labels": dict(spec.labels)}
     settings |= {name: value for name, value in own.items() if value}
-    as_made = settings | {"flags": moved_flags(flags, now, then)}
+    as_made = settings | {"flags": relocate_flag_paths(flags, now, then)}
     labels = job.labels | {
         f"{LABEL}.member": member.name,
         f"{LABEL}.spec": spec_hash(as_made),
     }
-    return Launch(labels=labels, **settings)
+    return LaunchSpec(labels=labels, **settings)
 
 
-def exited(job: Job, name: str, seen: InstanceSeen) -> Failed:
+def exit_failure(job: Job, name: str, seen: ObservedInstance) -> Failed:
     """A member that ended by itself: its last lines and what they mean."""
     lines = job.backends.drivers[_host_of(job, seen)].log_tail(name, LINES_TO_READ)
-    found = explain(lines)
-    why = _ended(seen.member or name, seen)
+    found = explain_log(lines)
+    why = _describe_exit(seen.member or name, seen)
     if found is None:
         last = quote(read_line(lines[-1]).message) if lines else NOTHING
         return Failed(
             code="member_exited",
             why=say("{why} Last log line: {last}", why=why, last=last) if last else why,
             advice=say("See its last log lines below."),
-            evidence=evidence(lines, found),
+            evidence=select_evidence(lines, found),
         )
     return Failed(
         code=found.code,
         why=say("{why} {cause}", why=why, cause=found.cause),
         advice=found.advice,
-        evidence=evidence(lines, found),
+        evidence=select_evidence(lines, found),
         remedy=found.remedy,
     )
 
 
-def _ended(member: str, seen: InstanceSeen) -> Text:
+def _describe_exit(member: str, seen: ObservedInstance) -> Text:
     """Small codes are etcd's own; all others say that something ended it."""
-    if seen.exit_code is not None and seen.exit_code in _BY_ITSELF:
+    if seen.exit_code is not None and seen.exit_code in _ETCD_EXIT_CODES:
         return say(
             "{member} exited unexpectedly with code {code}.",
             member=member,
             code=seen.exit_code,
         )
-    return say("{member} has stopped. {how}", member=member, how=how_ended(seen))
+    return say("{member} has stopped. {how}", member=member, how=describe_exit(seen))
 
 
-def _await_lead(job: Job) -> None:
+def _await_first_member(job: Job) -> None:
     """The others wait for this step; see core.order.led."""
     spec, member = job.spec, job.member
     is_first = spec.bootstrap not in BY_REGISTRY and member == spec.asked_first
     if is_first and spec.size > 1 and not job.formed:
-        job.etcd.await_peer_answer(member.name, LEAD_SECONDS)
+        job.etcd.await_peer_answer(member.name, HEAD_START_SECONDS)
 
 
-def _host_of(job: Job, seen: InstanceSeen) -> str:
+def _host_of(job: Job, seen: ObservedInstance) -> str:
     return job.step.host or job.spec.member(seen.member).host
 
 
-def missing(job: Job, seen: InstanceSeen | None) -> Failed | None:
+def missing_instance_failure(job: Job, seen: ObservedInstance | None) -> Failed | None:
     if seen is None:
         return Failed(
             code="member_lost",
             why=say("{name} was removed outside the panel.", name=job.instance),
             advice=say("Retry the operation to create what is missing."),
         )
-    return None if job.owns(seen) else foreign(CONTAINER, seen)
+    return None if job.owns(seen) else name_conflict_failure(CONTAINER, seen)
 
 
-def _emptied(job: Job, seen: InstanceSeen | None) -> Failed | None:
+def _empty_volume_failure(job: Job, seen: ObservedInstance | None) -> Failed | None:
     """The failure for a member whose volume was emptied after it may have voted."""
     has_voted = job.formed and job.member.role == Role.VOTER
     if seen is None or not has_voted or job.driver.holds_data(seen.id):
         return None
     return Failed(
         code=lost.CODE,
-        why=lost.why_lost(job.spec, job.member),
-        advice=lost.REPLACE,
+        why=lost.describe_lost_data(job.spec, job.member),
+        advice=lost.REPLACE_ADVICE,
     )
 
 
-def _running(seen: InstanceSeen | None) -> Done | None:
+def _done_if_running(seen: ObservedInstance | None) -> Done | None:
     if seen is not None and seen.state == RunState.RUNNING:
         return Done(message=say("started {when}", when=seen.started_at[:19]))
     return None

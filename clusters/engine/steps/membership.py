@@ -4,16 +4,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from clusters.core.errors import Unavailable
-from clusters.core.observed import InstanceSeen, ListedMember, RunState
+from clusters.core.observed import ListedMember, ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
-from clusters.engine.steps.base import Handler
-from clusters.engine.steps.health import PATIENT_TIMEOUT
-from clusters.engine.steps.members import exited, missing
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.health import EXTENDED_PROBE_TIMEOUT
+from clusters.engine.steps.members import exit_failure, missing_instance_failure
 from clusters.etcd.membership import Membership
 
 POLL_SECONDS = 0.1
@@ -22,7 +22,7 @@ PEER_SECONDS = 0.5
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Listed:
+class MembershipState:
     """The member list, by the voter that answers `calls`; `serving` are IDs.
 
     `by_name` has the IDs with which members answer, `leader` is whom most follow.
@@ -42,17 +42,17 @@ class Listed:
         return self.alarmed - {member.id for member in self.members} - {0}
 
 
-class LeaveCluster(Handler):
+class LeaveCluster(StepHandler):
     """etcd has forgotten the old member, whatever became of it."""
 
-    def observe(self, job: Job) -> Listed:
-        listed = ask_voter(job)
+    def observe(self, job: Job) -> MembershipState:
+        listed = fetch_membership(job)
         if isinstance(self.evaluate(job, listed), Failed):
-            listed = ask_voter(job, PATIENT_TIMEOUT)
+            listed = fetch_membership(job, EXTENDED_PROBE_TIMEOUT)
         return replace(listed, alarmed=listed.calls.alarmed())
 
-    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
-        old = _old_entry(job, seen)
+    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
+        old = _find_old_entry(job, seen)
         if old is None and seen.orphaned_alarms:
             return None
         if old is None:
@@ -73,71 +73,74 @@ class LeaveCluster(Handler):
             advice=say("Start the other members first, then try again."),
         )
 
-    def apply(self, job: Job, seen: Listed) -> None:
-        old = _old_entry(job, seen)
+    def apply(self, job: Job, seen: MembershipState) -> None:
+        old = _find_old_entry(job, seen)
         if old is not None:
             seen.calls.remove(old.id)
         for gone in seen.orphaned_alarms:
             seen.calls.disarm(gone)
 
 
-class RemoveStranger(Handler):
+class RemoveUnknownMember(StepHandler):
     """A member that somebody has added by hand is gone from the list."""
 
-    def observe(self, job: Job) -> Listed:
-        return ask_voter(job)
+    def observe(self, job: Job) -> MembershipState:
+        return fetch_membership(job)
 
-    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
+    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
         if int(job.step.target, 16) in {member.id for member in seen.members}:
             return None
         return Done(message=say("{name} has left", name=job.step.target))
 
-    def apply(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: MembershipState) -> None:
         seen.calls.remove(int(job.step.target, 16))
 
 
-class JoinCluster(Handler):
+class JoinCluster(StepHandler):
     """The new member is listed as a learner, so that it may start."""
 
-    def observe(self, job: Job) -> Listed:
-        return ask_voter(job)
+    def observe(self, job: Job) -> MembershipState:
+        return fetch_membership(job)
 
-    def evaluate(self, job: Job, seen: Listed) -> Outcome | None:
-        new = _entry(job.spec, job.member, seen.members)
+    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
+        new = _find_entry(job.spec, job.member, seen.members)
         if new is None:
             return None
         told = {
             "etcd_id": f"{new.id:x}",
-            "initial_cluster": _initial_cluster(job.member, new, seen.members),
+            "initial_cluster": _build_initial_cluster(job.member, new, seen.members),
         }
         text = say("{name} has the ID {id}", name=job.member.name, id=told["etcd_id"])
         return Done(message=text, result=told)
 
-    def apply(self, job: Job, seen: Listed) -> None:
+    def apply(self, job: Job, seen: MembershipState) -> None:
         seen.calls.add_learner(job.spec.peer_url(job.member))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Learner:
+class LearnerState:
     """A learner as the voters list it, and how it is itself."""
 
-    listed: Listed
-    instance: InstanceSeen | None
+    listed: MembershipState
+    instance: ObservedInstance | None
     answers: bool
 
 
-class PromoteMember(Handler):
+class PromoteMember(StepHandler):
     """The learner has caught up, and votes from now on."""
 
-    def observe(self, job: Job) -> Learner:
-        return Learner(
-            listed=ask_voter(job),
+    def observe(self, job: Job) -> LearnerState:
+        return LearnerState(
+            listed=fetch_membership(job),
             instance=job.driver.find_instance(job.instance),
             answers=job.etcd.await_peer_answer(job.member.name, PEER_SECONDS),
         )
 
-    def evaluate(self, job: Job, seen: Learner) -> Outcome | None:
-        new, name = _entry(job.spec, job.member, seen.listed.members), job.member.name
+    def evaluate(self, job: Job, seen: LearnerState) -> Outcome | None:
+        new, name = (
+            _find_entry(job.spec, job.member, seen.listed.members),
+            job.member.name,
+        )
         if new is None:
             return Failed(
                 code="member_removed",
@@ -146,19 +149,19 @@ class PromoteMember(Handler):
             )
         if not new.is_learner:
             return Done(message=say("{name} is a voting member", name=name))
-        if (ended := _ended(job, seen.instance)) is not None:
+        if (ended := _instance_failure(job, seen.instance)) is not None:
             return ended
         if not seen.answers:
             why = say("{name} does not answer yet", name=name)
             return NotYet(why=why, retry_in=POLL_SECONDS)
         return None
 
-    def apply(self, job: Job, seen: Learner) -> None:
-        new = _entry(job.spec, job.member, seen.listed.members)
+    def apply(self, job: Job, seen: LearnerState) -> None:
+        new = _find_entry(job.spec, job.member, seen.listed.members)
         if new is not None:
             seen.listed.calls.promote(new.id)
 
-    def verify(self, job: Job, seen: Learner) -> Outcome | None:
+    def verify(self, job: Job, seen: LearnerState) -> Outcome | None:
         outcome = self.evaluate(job, seen)
         if outcome is None:
             why = say("{name} is copying the data", name=job.member.name)
@@ -166,13 +169,13 @@ class PromoteMember(Handler):
         return outcome
 
 
-def _ended(job: Job, seen: InstanceSeen | None) -> Failed | None:
+def _instance_failure(job: Job, seen: ObservedInstance | None) -> Failed | None:
     if seen is not None and seen.state == RunState.EXITED:
-        return exited(job, job.instance, seen)
-    return missing(job, seen)
+        return exit_failure(job, job.instance, seen)
+    return missing_instance_failure(job, seen)
 
 
-def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
+def fetch_membership(job: Job, seconds: float = PROBE_TIMEOUT) -> MembershipState:
     """The member list by a voter that has just served a read: the leader, if it is
     there."""
     reports = probe_members(job.spec, job.backends, seconds)
@@ -184,7 +187,7 @@ def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
     leads = [name for name, said in serving.items() if said.leader_id == said.member_id]
     voter = job.spec.member(leads[0] if leads else next(iter(serving)))
     calls = job.etcd.membership(voter.name)
-    return Listed(
+    return MembershipState(
         calls=calls,
         members=calls.listed(),
         serving=frozenset(said.member_id for said in serving.values()),
@@ -193,7 +196,7 @@ def ask_voter(job: Job, seconds: float = PROBE_TIMEOUT) -> Listed:
     )
 
 
-def _entry(
+def _find_entry(
     spec: ClusterSpec,
     member: MemberSpec,
     listed: tuple[ListedMember, ...],
@@ -211,15 +214,15 @@ def _entry(
     return found[0] if found else None
 
 
-def _old_entry(job: Job, seen: Listed) -> ListedMember | None:
+def _find_old_entry(job: Job, seen: MembershipState) -> ListedMember | None:
     """A learner without a name never started: an earlier attempt has added it."""
-    found = _entry(job.spec, job.member, seen.members, by_name=True)
+    found = _find_entry(job.spec, job.member, seen.members, by_name=True)
     is_new = found is not None and found.is_learner and not found.name
     is_new = is_new and job.member.name not in job.spec.named
     return None if is_new else found
 
 
-def _initial_cluster(
+def _build_initial_cluster(
     member: MemberSpec, new: ListedMember, listed: tuple[ListedMember, ...]
 ) -> str:
     """Everybody by name and URL. Whoever has not started has no name: any will do."""

@@ -1,36 +1,36 @@
 """The network on which containers reach one another by name."""
 
-from clusters.core.observed import ObjectSeen
+from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
 from clusters.engine.job import Job
-from clusters.engine.steps.base import NETWORK, Handler, foreign
+from clusters.engine.steps.base import NETWORK, StepHandler, name_conflict_failure
 
 
-class CreateNetwork(Handler):
+class CreateNetwork(StepHandler):
     """The cluster's own network."""
 
-    def observe(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
 
-    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
-            return foreign(NETWORK, seen)
+            return name_conflict_failure(NETWORK, seen)
         return Done(message=say("network {name}", name=seen.name))
 
-    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedObject | None) -> None:
         job.networks.create_network(job.step.target, job.labels, job.spec.ticket.subnet)
 
 
-class RemoveNetwork(Handler):
+class RemoveNetwork(StepHandler):
     """The same, gone."""
 
-    def observe(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
 
-    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("the network is removed"))
         if not job.owns(seen):
@@ -42,12 +42,12 @@ class RemoveNetwork(Handler):
             )
         return None
 
-    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedObject | None) -> None:
         if seen is not None and job.owns(seen):
             job.networks.remove_network(seen.id)
 
 
-class JoinNetwork(Handler):
+class JoinNetwork(StepHandler):
     """Let the panel's own container reach the members by name."""
 
     def observe(self, job: Job) -> bool | None:
@@ -62,7 +62,7 @@ class JoinNetwork(Handler):
         job.networks.join_network(job.step.target)
 
 
-class LeaveNetwork(Handler):
+class LeaveNetwork(StepHandler):
     """Take the panel's own container off the network again."""
 
     def observe(self, job: Job) -> bool | None:

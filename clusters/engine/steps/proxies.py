@@ -1,10 +1,10 @@
 """Steps about members beyond the size: v2 proxies."""
 
-from clusters.core.observed import InstanceSeen, RunState
+from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.text import say
 from clusters.engine.job import Job
-from clusters.engine.steps.members import StartMember, exited
+from clusters.engine.steps.members import StartMember, exit_failure
 
 POLL_SECONDS = 0.05
 PROBE_SECONDS = 1.0
@@ -17,9 +17,9 @@ class StartProxy(StartMember):
 class AwaitProxy(StartMember):
     """It answers as a proxy, not as a member."""
 
-    def evaluate(self, job: Job, seen: InstanceSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
         if seen is not None and seen.state == RunState.EXITED:
-            return exited(job, job.instance, seen)
+            return exit_failure(job, job.instance, seen)
         match job.etcd.probe_proxy(job.member.name, PROBE_SECONDS):
             case True:
                 return Done(message=say("{name} is a proxy", name=job.member.name))

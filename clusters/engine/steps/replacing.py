@@ -7,19 +7,19 @@ from clusters.core.outcome import Outcome
 from clusters.core.replaceable import replace_problems
 from clusters.core.spec import Role
 from clusters.engine.job import Job
-from clusters.engine.preflight import place_findings
+from clusters.engine.preflight import check_member_requirements
 from clusters.engine.probes import probe_members
-from clusters.engine.steps.base import Handler, judged
+from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 
-class CheckMember(Handler):
+class CheckReplacement(StepHandler):
     """Neither the cluster nor the host is in the way of a replacement."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
 
     def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return judged(seen, job.accepted)
+        return evaluate_findings(seen, job.accepted)
 
 
 def _findings(job: Job) -> Iterator[Finding]:
@@ -32,4 +32,6 @@ def _findings(job: Job) -> Iterator[Finding]:
     for found in replace_problems(job.spec, job.member, serving, is_lost=is_lost):
         level = FindingLevel.WARN if found.can_accept else FindingLevel.BLOCK
         yield Finding(code=found.code, level=level, text=found.text)
-    yield from place_findings(job.spec, job.member.host, job.backends, (job.member,))
+    yield from check_member_requirements(
+        job.spec, job.member.host, job.backends, (job.member,)
+    )

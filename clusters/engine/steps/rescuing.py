@@ -9,23 +9,28 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.plan.restoring import DAYS_KEPT, EARLIER
-from clusters.core.reached import Reached
-from clusters.core.snapshots import OWN, Manifest, Reason, in_words
+from clusters.core.plan.restoring import PRE_RESTORE_DATA, PRE_RESTORE_DATA_DAYS
+from clusters.core.reached import RevisionWatermark
+from clusters.core.snapshots import (
+    OWN_SNAPSHOT,
+    Manifest,
+    SnapshotReason,
+    describe_snapshot,
+)
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
 from clusters.engine.offline_snapshots import NOTHING_LEFT, save_most_advanced
-from clusters.engine.steps.base import Handler
+from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.restore_state import (
-    HIGHEST,
-    commit_result,
-    refuse_with_quorum,
-    saved_by,
+    HIGHEST_REVISION_KEY,
+    build_commit_result,
+    get_saved_snapshot,
+    require_no_quorum,
     with_old_members,
 )
-from clusters.engine.steps.snapshots import Sight, TakeSnapshot
+from clusters.engine.steps.snapshots import SnapshotState, TakeSnapshot
 from clusters.models import Cluster, Observation, Snapshot
 
 # The key in `Job.made` for the reason why no snapshot could be taken.
@@ -43,13 +48,13 @@ class SaveRunningData(TakeSnapshot):
     not answer again after a restart.
     """
 
-    def observe(self, job: Job) -> Sight:
+    def observe(self, job: Job) -> SnapshotState:
         return super().observe(with_old_members(job))
 
-    def evaluate(self, job: Job, seen: Sight) -> Outcome | None:
+    def evaluate(self, job: Job, seen: SnapshotState) -> Outcome | None:
         if seen.taken is not None:
-            return _saved(seen.taken)
-        if job.spec.snapshot != OWN and _majority_has_volumes(job):
+            return _build_saved_outcome(seen.taken)
+        if job.spec.snapshot != OWN_SNAPSHOT and _majority_has_volumes(job):
             return Done(message=say("not needed: most members have their volumes"))
         try:
             outcome = super().evaluate(job, seen)
@@ -60,10 +65,10 @@ class SaveRunningData(TakeSnapshot):
                 if outcome.code in _FOLDER_ERRORS:
                     return outcome
                 _skip(job, outcome.why)
-        why = _skipped(job)
+        why = _get_skip_reason(job)
         return Done(message=say("skipped: {why}", why=why)) if why else None
 
-    def apply(self, job: Job, seen: Sight) -> None:
+    def apply(self, job: Job, seen: SnapshotState) -> None:
         try:
             super().apply(with_old_members(job), seen)
         except Unavailable as error:
@@ -76,28 +81,28 @@ class SaveRunningData(TakeSnapshot):
             _skip(job, error.text)
 
 
-class _SaveVolumes(Handler):
+class _SaveVolumes(StepHandler):
     """A step that takes a snapshot from volumes."""
 
     def observe(self, job: Job) -> Manifest | None:
         return job.backends.catalog.find_by_operation(
-            _tagged(job).operation, job.spec.name
+            _with_step_tag(job).operation, job.spec.name
         )
 
     def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
         if seen is not None:
-            return _saved(seen)
-        if why := _skipped(job):
+            return _build_saved_outcome(seen)
+        if why := _get_skip_reason(job):
             text = say(
                 "No snapshot was taken: {why} The old volumes stay for {days} days.",
                 why=why,
-                days=DAYS_KEPT,
+                days=PRE_RESTORE_DATA_DAYS,
             )
             return Done(message=text)
         return None
 
 
-class RescueData(_SaveVolumes):
+class SaveOfflineSnapshot(_SaveVolumes):
     """Save the data of the most advanced member, after all members have stopped.
 
     A recovery continues with that snapshot. A restore goes on without one if none can
@@ -105,11 +110,11 @@ class RescueData(_SaveVolumes):
     """
 
     def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
-        other = _fallback(job)
+        other = _find_fallback_snapshot(job)
         has_tried = seen is not None or _SKIPPED in job.scratch
         if other and has_tried and (seen is None or other.revision > seen.revision):
             seen = other
-        if seen is not None and job.spec.snapshot == OWN:
+        if seen is not None and job.spec.snapshot == OWN_SNAPSHOT:
             seen = _snapshot_ahead_of(job, seen) or seen
         if seen is not None and _lowers_revision(job, seen):
             return _revision_too_low(seen)
@@ -119,14 +124,18 @@ class RescueData(_SaveVolumes):
         old = with_old_members(job)
         members = [member for member in old.spec.voters if _stop(job, member)]
         if len(members) < len(old.spec.voters):
-            refuse_with_quorum(old)  # among members that the panel cannot stop
-        is_required = job.spec.snapshot == OWN
-        reason = Reason.RECOVERY if is_required else Reason.BEFORE_RESTORE
-        running = saved_by(job, StepKind.SAVE_RUNNING_DATA)
+            require_no_quorum(old)  # among members that the panel cannot stop
+        is_required = job.spec.snapshot == OWN_SNAPSHOT
+        reason = (
+            SnapshotReason.RECOVERY if is_required else SnapshotReason.BEFORE_RESTORE
+        )
+        running = get_saved_snapshot(job, StepKind.SAVE_RUNNING_DATA)
         try:
-            saved = save_most_advanced(_tagged(old), members, reason)
+            saved = save_most_advanced(_with_step_tag(old), members, reason)
         except BackendError as error:
-            has_fallback = error.code == NOTHING_LEFT and _fallback(job) is not None
+            has_fallback = (
+                error.code == NOTHING_LEFT and _find_fallback_snapshot(job) is not None
+            )
             if isinstance(error, Unavailable) or (is_required and not has_fallback):
                 raise
             _skip(job, error.text)
@@ -136,7 +145,7 @@ class RescueData(_SaveVolumes):
             superseded.update(deleted_at=timezone.now(), is_settled=False)
 
 
-class SaveEarlierData(_SaveVolumes):
+class SavePreviousData(_SaveVolumes):
     """Take a snapshot of the volumes that the previous restore kept without one."""
 
     def apply(self, job: Job, seen: Manifest | None) -> None:
@@ -145,25 +154,25 @@ class SaveEarlierData(_SaveVolumes):
             text = say("{name} was not restored.", name=job.spec.name)
             raise BackendError(text, code="nothing_to_undo")
         spec = ClusterSpec.from_json(stored["spec"])
-        earlier = replace(_tagged(job), spec=spec, images={})
+        earlier = replace(_with_step_tag(job), spec=spec, images={})
         members = [member for member in spec.voters if _is_reachable(job, member)]
         try:
-            save_most_advanced(earlier, members, Reason.BEFORE_RESTORE)
+            save_most_advanced(earlier, members, SnapshotReason.BEFORE_RESTORE)
         except BackendError as error:
-            if isinstance(error, Unavailable) or job.spec.snapshot == EARLIER:
+            if isinstance(error, Unavailable) or job.spec.snapshot == PRE_RESTORE_DATA:
                 raise
             _skip(job, error.text)
 
 
-def _fallback(job: Job) -> Manifest | None:
+def _find_fallback_snapshot(job: Job) -> Manifest | None:
     """The snapshot of a running member, which may be ahead of every volume. A failed
     recovery has stopped that member, so its snapshot counts for the next one too."""
-    found = [saved_by(job, StepKind.SAVE_RUNNING_DATA)]
-    if job.spec.snapshot == OWN:
+    found = [get_saved_snapshot(job, StepKind.SAVE_RUNNING_DATA)]
+    if job.spec.snapshot == OWN_SNAPSHOT:
         cluster = Cluster.objects.get(name=job.spec.name)
         rows = Snapshot.objects.filter(
             cluster_uuid=str(cluster.pk),
-            manifest__reason=Reason.RECOVERY.value,
+            manifest__reason=SnapshotReason.RECOVERY.value,
             deleted_at=None,
         )
         found += [
@@ -184,7 +193,9 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
         cluster_uuid=saved.cluster_uuid,
         deleted_at=None,
         revision__gt=saved.revision,
-        revision__lte=Reached.from_facts(observed.facts if observed else {}).revision,
+        revision__lte=RevisionWatermark.from_facts(
+            observed.facts if observed else {}
+        ).revision,
     )
     for row in rows.order_by("-taken_at", "-revision"):
         taken = job.backends.catalog.folder.manifest(row.key)
@@ -195,7 +206,7 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
     return None
 
 
-def _tagged(job: Job) -> Job:
+def _with_step_tag(job: Job) -> Job:
     """One operation saves several snapshots, so their manifests name the step too."""
     return replace(job, operation=f"{job.operation}/{job.step.kind}")
 
@@ -232,9 +243,11 @@ def _has_data(job: Job, member: MemberSpec) -> bool:
 
 def _lowers_revision(job: Job, replaced: Manifest) -> bool:
     """The bump was chosen before the volumes of stopped members were read."""
-    if job.spec.snapshot == OWN or not job.spec.raises_revision:
+    if job.spec.snapshot == OWN_SNAPSHOT or not job.spec.raises_revision:
         return False
-    return replaced.revision >= int(commit_result(job.operation, job.spec)[HIGHEST])
+    return replaced.revision >= int(
+        build_commit_result(job.operation, job.spec)[HIGHEST_REVISION_KEY]
+    )
 
 
 def _revision_too_low(replaced: Manifest) -> Failed:
@@ -265,11 +278,11 @@ def _skip(job: Job, why: Text) -> None:
     job.scratch[_SKIPPED] = json.dumps(why.as_json())
 
 
-def _skipped(job: Job) -> Text:
+def _get_skip_reason(job: Job) -> Text:
     return Text.from_json(json.loads(job.scratch.get(_SKIPPED, "null")))
 
 
-def _saved(taken: Manifest) -> Done:
+def _build_saved_outcome(taken: Manifest) -> Done:
     """The result repeats what the recovery report needs, since snapshots expire."""
     result = {
         "key": taken.key,
@@ -277,4 +290,4 @@ def _saved(taken: Manifest) -> Done:
         "revision": taken.revision,
         "keys": taken.keys,
     }
-    return Done(message=in_words(taken), result=result)
+    return Done(message=describe_snapshot(taken), result=result)

@@ -9,25 +9,28 @@ from django.db.models import Max
 from clusters.core.errors import BackendError
 from clusters.core.observed import MemberReport
 from clusters.core.plan import StepKind
-from clusters.core.plan.restoring import EARLIER
-from clusters.core.reached import Reached
+from clusters.core.plan.restoring import PRE_RESTORE_DATA
+from clusters.core.reached import RevisionWatermark
 from clusters.core.revisions import MARGIN
-from clusters.core.snapshots import OWN, Manifest
+from clusters.core.snapshots import OWN_SNAPSHOT, Manifest
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.engine.belonging import without_strangers
+from clusters.engine.belonging import exclude_foreign_reports
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Observation, Operation, Snapshot, StepRecord
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 
-HIGHEST = "highest_revision"
+HIGHEST_REVISION_KEY = "highest_revision"
 # Placeholders in `ClusterSpec.snapshot`, and the step that takes the snapshot.
-TAKEN_BY = {OWN: StepKind.TAKE_OFFLINE_SNAPSHOT, EARLIER: StepKind.SAVE_PREVIOUS_DATA}
+TAKEN_BY = {
+    OWN_SNAPSHOT: StepKind.TAKE_OFFLINE_SNAPSHOT,
+    PRE_RESTORE_DATA: StepKind.SAVE_PREVIOUS_DATA,
+}
 
 
-def result_of(job: Job, kind: StepKind) -> Mapping[str, Any]:
+def get_step_result(job: Job, kind: StepKind) -> Mapping[str, Any]:
     """The result of a finished step of this operation; empty if there is none."""
     return _result(job.operation, kind)
 
@@ -39,16 +42,16 @@ def _result(operation: str, kind: StepKind) -> Mapping[str, Any]:
     return done.values_list("result", flat=True).first() or {}
 
 
-def saved_by(job: Job, kind: StepKind) -> Manifest | None:
-    key = result_of(job, kind).get("key")
+def get_saved_snapshot(job: Job, kind: StepKind) -> Manifest | None:
+    key = get_step_result(job, kind).get("key")
     return job.backends.catalog.folder.manifest(key) if key else None
 
 
-def snapshot_of(job: Job) -> Manifest | None:
+def get_source_snapshot(job: Job) -> Manifest | None:
     """The snapshot that the operation restores."""
     key = job.spec.snapshot
     if key in TAKEN_BY:
-        return saved_by(job, TAKEN_BY[key])
+        return get_saved_snapshot(job, TAKEN_BY[key])
     return job.backends.catalog.folder.manifest(key) if key else None
 
 
@@ -57,7 +60,7 @@ def with_old_members(job: Job) -> Job:
     return replace(job, spec=Cluster.objects.get(name=job.spec.name).to_spec())
 
 
-def refuse_with_quorum(old: Job) -> None:
+def require_no_quorum(old: Job) -> None:
     """One linearizable read proves a quorum, which may acknowledge more writes."""
     if any(report.serves for report in _reports(old).values()):
         raise BackendError(
@@ -67,7 +70,7 @@ def refuse_with_quorum(old: Job) -> None:
         )
 
 
-def highest_revision(old: Job, source: Manifest | None) -> int:
+def find_highest_revision(old: Job, source: Manifest | None) -> int:
     """The highest revision that the cluster or a predecessor has served.
 
     Any one source can be missing: members may be gone, snapshots deleted, and the last
@@ -82,14 +85,18 @@ def highest_revision(old: Job, source: Manifest | None) -> int:
     restores = StepRecord.objects.filter(operation__cluster_name__in=names)
     commits = restores.filter(kind=StepKind.COMMIT_DATA)
     creates = restores.filter(
-        kind=StepKind.PREPARE_RESTORE, operation__kind=Kind.CREATE
+        kind=StepKind.PREPARE_RESTORE, operation__kind=OperationKind.CREATE
     )
     return max(
-        Reached.from_facts(observed.facts if observed else {}).revision,
+        RevisionWatermark.from_facts(observed.facts if observed else {}).revision,
         snapshots.aggregate(highest=Max("revision"))["highest"] or 0,
         *(report.revision for report in _reports(old).values()),
-        *(int(step.result.get(HIGHEST, 0)) for step in commits),
-        *(int(s.result[HIGHEST]) + MARGIN for s in creates if HIGHEST in s.result),
+        *(int(step.result.get(HIGHEST_REVISION_KEY, 0)) for step in commits),
+        *(
+            int(s.result[HIGHEST_REVISION_KEY]) + MARGIN
+            for s in creates
+            if HIGHEST_REVISION_KEY in s.result
+        ),
     )
 
 
@@ -98,7 +105,9 @@ def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
     that `source` is of, and its earlier successors."""
     if source is None:
         return {cluster.name}
-    creates = Operation.objects.filter(kind=Kind.CREATE, request__raise_revision=True)
+    creates = Operation.objects.filter(
+        kind=OperationKind.CREATE, request__raise_revision=True
+    )
     successors = (
         create.cluster_name
         for create in creates
@@ -107,20 +116,20 @@ def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
     return {cluster.name, source.cluster, *successors}
 
 
-def commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
+def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
     """What is stored with the restored definition; it needs the database only."""
     key = planned.snapshot
     if key in TAKEN_BY:
         key = _result(operation, TAKEN_BY[key]).get("key", key)
     restored = Snapshot.objects.filter(key=key).first()
-    before = _result(operation, StepKind.PREPARE_RESTORE).get(HIGHEST, 0)
+    before = _result(operation, StepKind.PREPARE_RESTORE).get(HIGHEST_REVISION_KEY, 0)
     highest = max(before, restored.revision if restored else 0)
     return {
         "snapshot": key,
         "replaced": _result(operation, StepKind.TAKE_OFFLINE_SNAPSHOT).get("key", ""),
-        HIGHEST: highest + MARGIN if planned.raises_revision else highest,
+        HIGHEST_REVISION_KEY: highest + MARGIN if planned.raises_revision else highest,
     }
 
 
 def _reports(job: Job) -> Mapping[str, MemberReport]:
-    return without_strangers(job.spec, probe_members(job.spec, job.backends))
+    return exclude_foreign_reports(job.spec, probe_members(job.spec, job.backends))

@@ -7,44 +7,44 @@ from datetime import UTC, datetime
 from clusters.core.errors import BackendError
 from clusters.core.flags import restore_flags
 from clusters.core.names import LABEL
-from clusters.core.observed import ObjectSeen
+from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.proof import judged_proof, proof_of
+from clusters.core.proof import build_verification, verification_outcome
 from clusters.core.revisions import CANNOT_RAISE, revision_bump
 from clusters.core.snapshots import Manifest
 from clusters.core.text import say
-from clusters.drivers.base import Restoring
-from clusters.drivers.restoring import ALONE
+from clusters.drivers.base import VolumeRestoreSpec
+from clusters.drivers.restoring import STANDALONE_FLAGS
 from clusters.engine.etcdutl import ensure_etcdutl, ensure_image
 from clusters.engine.job import Job
-from clusters.engine.steps.base import VOLUME, Handler, foreign
+from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
 from clusters.engine.steps.restore_state import (
-    HIGHEST,
+    HIGHEST_REVISION_KEY,
     TAKEN_BY,
-    commit_result,
-    highest_revision,
-    refuse_with_quorum,
-    result_of,
-    snapshot_of,
+    build_commit_result,
+    find_highest_revision,
+    get_source_snapshot,
+    get_step_result,
+    require_no_quorum,
     with_old_members,
 )
 from clusters.models import Operation
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 
-_MADE, _PREPARED = "restored", "prepared"
+_RESTORED, _PREPARED = "restored", "prepared"
 
 
-class PrepareRestore(Handler):
+class PrepareRestore(StepHandler):
     """Before any member stops: the snapshot is here, every host has a suitable etcdutl,
     and the highest served revision is recorded, so that all members get one bump."""
 
     def observe(self, job: Job) -> bool:
-        return job.spec.snapshot in TAKEN_BY or snapshot_of(job) is not None
+        return job.spec.snapshot in TAKEN_BY or get_source_snapshot(job) is not None
 
     def evaluate(self, job: Job, seen: object) -> Outcome | None:
         if not seen:
-            return _away(job)
+            return _await_download(job)
         if CANNOT_RAISE in job.scratch:
             text = say(
                 "This etcdutl cannot raise the revision. Restart all clients of the "
@@ -55,7 +55,7 @@ class PrepareRestore(Handler):
             return None
         highest = int(job.scratch[_PREPARED])
         text = say("highest revision so far: {revision}", revision=highest)
-        return Done(message=text, result={HIGHEST: highest})
+        return Done(message=text, result={HIGHEST_REVISION_KEY: highest})
 
     def apply(self, job: Job, seen: object) -> None:
         try:
@@ -67,59 +67,65 @@ class PrepareRestore(Handler):
             job.scratch[CANNOT_RAISE] = error.code  # a new cluster replaces nothing
             return
         old = with_old_members(job)
-        if Operation.objects.filter(pk=job.operation, kind=Kind.RECOVER).exists():
-            refuse_with_quorum(old)
-        job.scratch[_PREPARED] = str(highest_revision(old, snapshot_of(job)))
+        if Operation.objects.filter(
+            pk=job.operation, kind=OperationKind.RECOVER
+        ).exists():
+            require_no_quorum(old)
+        job.scratch[_PREPARED] = str(
+            find_highest_revision(old, get_source_snapshot(job))
+        )
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Volume:
+class RestoreTarget:
     """Where the data of a member is to be, and what it is to be made from."""
 
-    volume: ObjectSeen | None
+    volume: ObservedObject | None
     is_complete: bool
     snapshot: Manifest | None
 
 
-class RestoreData(Handler):
+class RestoreData(StepHandler):
     """A member's volume holds what the snapshot holds.
 
     What is not known to be whole is made anew: etcd also starts with half of it.
     """
 
-    def observe(self, job: Job) -> Volume:
+    def observe(self, job: Job) -> RestoreTarget:
         seen = job.driver.find_volume(job.volume)
-        return Volume(
+        return RestoreTarget(
             volume=seen,
             is_complete=seen is not None
             and not _is_leftover(job, seen)
-            and (bool(seen.holds_data) or _MADE in job.scratch),
-            snapshot=snapshot_of(job),
+            and (bool(seen.holds_data) or _RESTORED in job.scratch),
+            snapshot=get_source_snapshot(job),
         )
 
-    def evaluate(self, job: Job, seen: Volume) -> Outcome | None:
+    def evaluate(self, job: Job, seen: RestoreTarget) -> Outcome | None:
         if seen.volume is not None and not job.owns(seen.volume):
-            return foreign(VOLUME, seen.volume)
+            return name_conflict_failure(VOLUME, seen.volume)
         if seen.is_complete:
             return Done(message=say("volume {name}", name=job.volume))
-        return _away(job) if seen.snapshot is None else None
+        return _await_download(job) if seen.snapshot is None else None
 
-    def apply(self, job: Job, seen: Volume) -> None:
+    def apply(self, job: Job, seen: RestoreTarget) -> None:
         if seen.snapshot is None:
             return
         if seen.volume is not None and _is_leftover(job, seen.volume):
             job.driver.remove_volume(job.volume)
-        prepared = result_of(job, StepKind.PREPARE_RESTORE)
+        prepared = get_step_result(job, StepKind.PREPARE_RESTORE)
         if CANNOT_RAISE in prepared:
             job = replace(job, spec=replace(job.spec, raises_revision=False))
-        bump = revision_bump(seen.snapshot.revision, prepared.get(HIGHEST, 0))
+        bump = revision_bump(
+            seen.snapshot.revision, prepared.get(HIGHEST_REVISION_KEY, 0)
+        )
         flags = restore_flags(job.spec, job.member, bump)
-        asked = _restoring(job, seen.snapshot, job.volume, flags)
+        asked = _build_restore_request(job, seen.snapshot, job.volume, flags)
         job.driver.restore_volume(asked, job.progress, job.stop)
-        job.scratch[_MADE] = job.volume
+        job.scratch[_RESTORED] = job.volume
 
 
-class ProveSnapshot(Handler):
+class VerifySnapshot(StepHandler):
     """A snapshot was restored on trial, and what came of it stands beside it."""
 
     def observe(self, job: Job) -> Manifest | None:
@@ -127,9 +133,9 @@ class ProveSnapshot(Handler):
 
     def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
         if seen is None:
-            return _away(job)
+            return _await_download(job)
         is_tried = seen.proof.get("operation") == job.operation
-        return judged_proof(seen) if is_tried else None
+        return verification_outcome(seen) if is_tried else None
 
     def apply(self, job: Job, seen: Manifest | None) -> None:
         if seen is None:
@@ -137,9 +143,11 @@ class ProveSnapshot(Handler):
         if not job.spec.capabilities.images:
             ensure_image(job, job.step.host, job.spec.version)
         began = time.monotonic()
-        asked = _restoring(job, seen, f"{job.spec.name}-trial", ALONE)
+        asked = _build_restore_request(
+            job, seen, f"{job.spec.name}-trial", STANDALONE_FLAGS
+        )
         told = job.driver.try_snapshot(asked, seen.revision, job.stop)
-        proof = proof_of(
+        proof = build_verification(
             seen,
             asdict(told),
             at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
@@ -151,24 +159,24 @@ class ProveSnapshot(Handler):
         job.backends.catalog.record_verification(seen.key, proof)
 
 
-class KeepData(Handler):
+class CommitRestore(StepHandler):
     """The definition follows the members, which serve other data by now."""
 
     def evaluate(self, job: Job, seen: None) -> Outcome | None:
-        result = commit_result(job.operation, job.spec)
+        result = build_commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
 
 
-def _is_leftover(job: Job, volume: ObjectSeen) -> bool:
+def _is_leftover(job: Job, volume: ObservedObject) -> bool:
     """Restored by an earlier attempt that never started it, perhaps with another
     revision bump. Members with different bumps would diverge."""
     return job.formed and volume.labels.get(f"{LABEL}.operation") != job.operation
 
 
-def _restoring(
+def _build_restore_request(
     job: Job, taken: Manifest, volume: str, flags: tuple[str, ...]
-) -> Restoring:
-    return Restoring(
+) -> VolumeRestoreSpec:
+    return VolumeRestoreSpec(
         volume=volume,
         labels=job.labels,
         snapshot=job.backends.catalog.folder.data(taken.key),
@@ -179,13 +187,13 @@ def _restoring(
     )
 
 
-def _away(job: Job) -> Outcome:
+def _await_download(job: Job) -> Outcome:
     """It may be at another place: whoever copies brings it."""
     why = job.backends.catalog.request_download(job.spec.snapshot)
-    return NotYet(why=why, retry_in=1) if why else _missing()
+    return NotYet(why=why, retry_in=1) if why else _snapshot_missing_failure()
 
 
-def _missing() -> Failed:
+def _snapshot_missing_failure() -> Failed:
     return Failed(
         code="snapshot_missing",
         why=say("The snapshot is no longer in the panel's snapshot folder."),

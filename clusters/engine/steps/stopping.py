@@ -4,37 +4,37 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from clusters.core.member_rules import BREAKS_QUORUM
-from clusters.core.observed import InstanceSeen, RunState
+from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
 from clusters.core.topology import quorum
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
-from clusters.engine.steps.base import Handler
-from clusters.engine.steps.members import missing
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.members import missing_instance_failure
 
 POLL_SECONDS = 0.2
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Stopping:
+class StopState:
     """The member, and those that must serve first."""
 
-    instance: InstanceSeen | None
+    instance: ObservedInstance | None
     awaited: tuple[str, ...]
 
 
-class StopMember(Handler):
+class StopMember(StepHandler):
     """It has ended in good order, and nothing but the panel starts it again."""
 
-    def observe(self, job: Job) -> Stopping:
+    def observe(self, job: Job) -> StopState:
         instance = job.driver.find_instance(job.instance)
         runs = instance is not None and instance.state == RunState.RUNNING
-        awaited = tuple(_awaited(job)) if runs else ()
-        return Stopping(instance=instance, awaited=awaited)
+        awaited = tuple(_find_awaited_members(job)) if runs else ()
+        return StopState(instance=instance, awaited=awaited)
 
-    def evaluate(self, job: Job, seen: Stopping) -> Outcome | None:
-        if (gone := missing(job, seen.instance)) is not None:
+    def evaluate(self, job: Job, seen: StopState) -> Outcome | None:
+        if (gone := missing_instance_failure(job, seen.instance)) is not None:
             return gone
         there = seen.instance
         if there is not None and there.state in {RunState.EXITED, RunState.CREATED}:
@@ -45,12 +45,12 @@ class StopMember(Handler):
             return NotYet(why=why, retry_in=POLL_SECONDS)
         return None
 
-    def apply(self, job: Job, seen: Stopping) -> None:
+    def apply(self, job: Job, seen: StopState) -> None:
         if seen.instance is not None and job.owns(seen.instance):
             job.driver.stop_instance(seen.instance.id)
 
 
-def _awaited(job: Job) -> Iterator[str]:
+def _find_awaited_members(job: Job) -> Iterator[str]:
     """Whoever was restarted before it, and as many others as a quorum needs."""
     if BREAKS_QUORUM in job.accepted:
         return

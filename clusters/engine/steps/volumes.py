@@ -4,45 +4,45 @@ from contextlib import suppress
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.names import instance_name
-from clusters.core.observed import ObjectSeen
+from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
 from clusters.drivers.base import networks_of
 from clusters.engine.job import Job
-from clusters.engine.steps.base import VOLUME, Handler, foreign
+from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
 
 # Most engines that restart are back by then.
-_AWAY_SECONDS = 30.0
-_AWAY = "away"
+_HOST_WAIT_SECONDS = 30.0
+_UNREACHABLE = "away"
 
 
-class CreateVolume(Handler):
+class CreateVolume(StepHandler):
     """A place for the data of one member."""
 
-    def observe(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(job.volume)
 
-    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
         if seen is None:
             return None
         if not job.owns(seen):
-            return foreign(VOLUME, seen)
+            return name_conflict_failure(VOLUME, seen)
         return Done(message=say("volume {name}", name=seen.name))
 
-    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedObject | None) -> None:
         job.driver.create_volume(job.volume, job.labels)
 
 
-class RemoveVolume(Handler):
+class RemoveVolume(StepHandler):
     """The data of one member, gone for good."""
 
     def name(self, job: Job) -> str:
         return job.volume
 
-    def observe(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(self.name(job))
 
-    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
+    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
         if seen is None:
             return Done(message=say("its data is gone"))
         if not job.owns(seen):
@@ -54,7 +54,7 @@ class RemoveVolume(Handler):
             )
         return None
 
-    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedObject | None) -> None:
         job.driver.remove_volume(self.name(job))
 
 
@@ -65,27 +65,27 @@ class RemoveOldData(RemoveVolume):
     def name(self, job: Job) -> str:
         return job.step.target
 
-    def observe(self, job: Job) -> ObjectSeen | None:
+    def observe(self, job: Job) -> ObservedObject | None:
         if job.step.host not in job.backends.drivers:  # somebody has removed the host
-            job.scratch[_AWAY] = job.step.host
+            job.scratch[_UNREACHABLE] = job.step.host
             return None
         try:
             return super().observe(job)
         except Unavailable:
-            if job.spec.on(job.step.host) or job.waited < _AWAY_SECONDS:
+            if job.spec.on(job.step.host) or job.waited < _HOST_WAIT_SECONDS:
                 raise
-            job.scratch[_AWAY] = job.step.host
+            job.scratch[_UNREACHABLE] = job.step.host
             return None
 
-    def evaluate(self, job: Job, seen: ObjectSeen | None) -> Outcome | None:
-        if _AWAY in job.scratch:
+    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
+        if _UNREACHABLE in job.scratch:
             text = say(
                 "{host} is unreachable: the data is left there", host=job.step.host
             )
             return Done(message=text)
         return super().evaluate(job, seen)
 
-    def apply(self, job: Job, seen: ObjectSeen | None) -> None:
+    def apply(self, job: Job, seen: ObservedObject | None) -> None:
         old = next(d for d in job.spec.old_data if d.volume == job.step.target)
         if all(member.name != old.member for member in job.spec.on(old.host)):
             left = job.driver.find_instance(instance_name(job.spec.name, old.member))

@@ -18,11 +18,13 @@ from clusters.core.writes import (
 )
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
-from clusters.engine.steps.base import Handler
-from clusters.etcd.logins import NEEDED, REFUSED
+from clusters.engine.steps.base import StepHandler
+from clusters.etcd.logins import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.maintenance import Maintenance
 
-_NOT_AUTHORIZED = frozenset({NEEDED, REFUSED, "login_too_weak"})
+_NOT_AUTHORIZED = frozenset(
+    {CREDENTIALS_REQUIRED, CREDENTIALS_REJECTED, "login_too_weak"}
+)
 # The key in `Job.made` for the result of the test write, and its values.
 _WRITE, _ACCEPTED, _DENIED = "test_write", "accepted", "denied"
 
@@ -38,7 +40,7 @@ class AlarmState:
     denied: Text = NOTHING
 
 
-class ClearAlarms(Handler):
+class ClearAlarms(StepHandler):
     """No alarm is active. An alarm that still applies stays, and fails the step."""
 
     def observe(self, job: Job) -> AlarmState:
@@ -65,7 +67,7 @@ class ClearAlarms(Handler):
     def evaluate(self, job: Job, seen: AlarmState) -> Outcome | None:
         if seen.obsolete:
             return None
-        return _blocker(job, seen) or Done(message=say("there is no alarm"))
+        return _find_write_blocker(job, seen) or Done(message=say("there is no alarm"))
 
     def apply(self, job: Job, seen: AlarmState) -> None:
         try:
@@ -107,7 +109,7 @@ class VerifyWrites(ClearAlarms):
         except BackendError as error:
             if error.code not in _NOT_AUTHORIZED:
                 # The write itself may have raised an alarm, which explains it better.
-                failure = _blocker(job, self.observe(job))
+                failure = _find_write_blocker(job, self.observe(job))
                 raise _as_error(
                     failure or write_failed(job.spec, error.text)
                 ) from error
@@ -116,7 +118,7 @@ class VerifyWrites(ClearAlarms):
             job.scratch[_WRITE] = _ACCEPTED
 
 
-def _blocker(job: Job, seen: AlarmState) -> Failed | None:
+def _find_write_blocker(job: Job, seen: AlarmState) -> Failed | None:
     # /health names the kinds of active alarms without credentials.
     kinds = {kind for report in seen.reports.values() for kind in report.alarms}
     if seen.denied and kinds:

@@ -8,8 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.models.operation import Via
 
 
@@ -28,8 +28,8 @@ class Command(PanelCommand):
             help=_("the ID you saw; refused if it has changed since"),
         )
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         accepted = actions.accept_cluster_id(
             asker, given.name, cluster_id=given.cluster_id
         )
@@ -37,4 +37,4 @@ class Command(PanelCommand):
             self.print_json(asdict(queries.cluster_page(accepted.name)))
         else:
             self.print_line(accepted.etcd_id)
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,18 +8,18 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.core.place_fields import PLACE_FIELDS
-from clusters.core.places import request_of
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.files import text_of
-from clusters.management.places import await_look, disk_warnings, place_table
-from clusters.management.requests import add_argument, answers_from
+from clusters.actions import Actor
+from clusters.core.place_fields import DESTINATION_FIELDS
+from clusters.core.places import build_destination_request
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.files import read_text_file
+from clusters.management.places import destination_table, disk_warnings, wait_for_sync
+from clusters.management.requests import add_argument, parse_fields
 from clusters.models.operation import Via
 from clusters.queries.texts import translate
 
 # Secrets come from files because `ps` shows arguments.
-_FILES = ("secret_key", "passphrase", "ca")
+_FILE_FIELDS = ("secret_key", "passphrase", "ca")
 
 
 class Command(PanelCommand):
@@ -33,9 +33,11 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
-        parser.add_argument("address", help=translate(PLACE_FIELDS["address"].help))
-        for name, row in PLACE_FIELDS.items():
-            if name not in {*_FILES, "address"}:
+        parser.add_argument(
+            "address", help=translate(DESTINATION_FIELDS["address"].help)
+        )
+        for name, row in DESTINATION_FIELDS.items():
+            if name not in {*_FILE_FIELDS, "address"}:
                 add_argument(parser, row)
         for flag, words in (
             ("--secret-key-file", _("file with the secret access key")),
@@ -44,19 +46,23 @@ class Command(PanelCommand):
         ):
             parser.add_argument(flag, default="", metavar="FILE", help=words)
 
-    def run(self, given: Namespace) -> Exit:
-        plain = {n: row for n, row in PLACE_FIELDS.items() if n not in _FILES}
-        said = answers_from(
+    def run(self, given: Namespace) -> ExitCode:
+        plain = {
+            n: row for n, row in DESTINATION_FIELDS.items() if n not in _FILE_FIELDS
+        }
+        said = parse_fields(
             given, {n: row for n, row in plain.items() if n != "address"}
         )
         said |= {"name": given.name, "address": given.address}
-        said |= {name: _text(given, name) for name in _FILES}
-        asker = Asker(user=None, via=Via.COMMAND)
-        place = await_look(actions.add_place(asker, request_of(said)).name)
+        said |= {name: _read_file_option(given, name) for name in _FILE_FIELDS}
+        asker = Actor(user=None, via=Via.COMMAND)
+        place = wait_for_sync(
+            actions.add_destination(asker, build_destination_request(said)).name
+        )
         if given.json:
             self.print_json(asdict(place))
         else:
-            self.print_table(place_table([place]))
+            self.print_table(destination_table([place]))
             for line in disk_warnings([place]):
                 self.print_line(line)
             if place.usable is None:
@@ -68,12 +74,12 @@ class Command(PanelCommand):
                 )
         if place.reason and not given.json:
             self.print_error(f"{place.reason} {place.cure}".rstrip())
-        return Exit.DONE if place.usable is not False else Exit.FAILED
+        return ExitCode.DONE if place.usable is not False else ExitCode.FAILED
 
 
-def _text(given: Namespace, name: str) -> str:
+def _read_file_option(given: Namespace, name: str) -> str:
     path = getattr(given, f"{name}_file")
     if not path:
         return ""
-    written = text_of(path, field=f"{name}-file".replace("_", "-"))
+    written = read_text_file(path, field=f"{name}-file".replace("_", "-"))
     return written if name == "ca" else written.rstrip("\r\n")

@@ -8,8 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.models.operation import Via
 
 
@@ -28,19 +28,19 @@ class Command(PanelCommand):
             help=_("from show-cluster; refused if the differences have changed since"),
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         shown = queries.cluster_page(given.name).outdated
         actions.adopt_members(
-            Asker(user=None, via=Via.COMMAND),
+            Actor(user=None, via=Via.COMMAND),
             given.name,
             fingerprint=given.fingerprint or (shown.fingerprint if shown else ""),
         )
         if given.json:
             self.print_json(asdict(queries.cluster_page(given.name)))
-            return Exit.DONE
+            return ExitCode.DONE
         for line in shown.differences if shown else ():
             self.print_line(line)
         self.print_line(
             _("The configuration of %s now matches its members.") % given.name
         )
-        return Exit.DONE
+        return ExitCode.DONE

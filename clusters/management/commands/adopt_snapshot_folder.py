@@ -6,8 +6,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.models.operation import Via
 
 
@@ -17,10 +17,10 @@ class Command(PanelCommand):
     help = gettext_noop("Use this home's snapshot folder from now on.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> Exit:
-        root = actions.adopt_snapshot_folder(Asker(user=None, via=Via.COMMAND))
+    def run(self, given: Namespace) -> ExitCode:
+        root = actions.adopt_snapshot_folder(Actor(user=None, via=Via.COMMAND))
         if given.json:
             self.print_json({"folder": str(root)})
         else:
             self.print_line(_("%s is now the panel's snapshot folder.") % root)
-        return Exit.DONE
+        return ExitCode.DONE

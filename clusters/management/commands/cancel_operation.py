@@ -4,17 +4,17 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.existing import OperationCommand
-from clusters.models.operation import State
+from clusters.management.existing import OperationControlCommand
+from clusters.models.operation import OperationState
 from clusters.queries import OperationProgress
 
 
-class Command(OperationCommand):
+class Command(OperationControlCommand):
     """Ends an operation at its next step; a create is rolled back."""
 
     help = gettext_noop("Cancel an operation; a create is rolled back.")
     examples = ("shop --wait", "1f3a9c2e")
-    expected_states = (State.CANCELLED.value,)
+    expected_states = (OperationState.CANCELLED.value,)
     action = staticmethod(actions.cancel_operation)
 
     def started_message(self) -> str:

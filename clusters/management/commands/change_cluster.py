@@ -9,9 +9,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.quantities import DAY, MINUTE
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.numbers import NEVER, interval
 from clusters.models.operation import Via
 
@@ -42,7 +42,7 @@ class Command(PanelCommand):
             help=_("days between compaction and defragmentation runs, or `never`"),
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         changes: dict[str, Any] = {}
         if given.repair:
             changes["hands_off"] = given.repair == "off"
@@ -55,14 +55,14 @@ class Command(PanelCommand):
         if not changes:
             raise CommandError(
                 _("Specify a change: --repair, --replace-after or --free-space."),
-                returncode=Exit.BAD_INPUT,
+                returncode=ExitCode.BAD_INPUT,
             )
-        asker = Asker(user=None, via=Via.COMMAND)
+        asker = Actor(user=None, via=Via.COMMAND)
         actions.change_cluster(asker, given.name, changes)
         page = queries.cluster_page(given.name)
         if given.json:
             self.print_json(asdict(page))
-            return Exit.DONE
+            return ExitCode.DONE
         is_paused = page.hands_off
         self.print_line(
             _("Automatic repair is paused")
@@ -79,4 +79,4 @@ class Command(PanelCommand):
             self.print_line(
                 _("Compaction and defragmentation run every %s days") % days
             )
-        return Exit.DONE
+        return ExitCode.DONE

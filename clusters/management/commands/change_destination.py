@@ -8,10 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.files import text_of
-from clusters.management.places import await_look, place_table
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.files import read_text_file
+from clusters.management.places import destination_table, wait_for_sync
 from clusters.models.operation import Via
 
 
@@ -33,15 +33,17 @@ class Command(PanelCommand):
             help=_("file with the secret access key; - for standard input"),
         )
 
-    def run(self, given: Namespace) -> Exit:
-        secret = text_of(given.secret_key_file, field="secret-key-file").rstrip("\r\n")
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        secret = read_text_file(given.secret_key_file, field="secret-key-file").rstrip(
+            "\r\n"
+        )
+        asker = Actor(user=None, via=Via.COMMAND)
         actions.change_key(asker, given.name, given.access_key, secret)
-        place = await_look(given.name)
+        place = wait_for_sync(given.name)
         if given.json:
             self.print_json(asdict(place))
         else:
-            self.print_table(place_table([place]))
+            self.print_table(destination_table([place]))
         if place.reason and not given.json:
             self.print_error(f"{place.reason} {place.cure}".rstrip())
-        return Exit.DONE if place.usable is not False else Exit.FAILED
+        return ExitCode.DONE if place.usable is not False else ExitCode.FAILED

@@ -7,9 +7,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.tokens import LONGEST_DAYS
+from clusters.actions.tokens import MAX_DAYS
 from clusters.management import numbers
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 
 
 class Command(PanelCommand):
@@ -27,15 +27,15 @@ class Command(PanelCommand):
         parser.add_argument(
             "--days",
             type=int,
-            default=LONGEST_DAYS,
+            default=MAX_DAYS,
             metavar="D",
             help=_("days until it expires (default and maximum: 365)"),
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         token = actions.create_token(given.user, given.name, days=given.days)
         if given.json:
             self.print_json({"token": token, "user": given.user, "name": given.name})
         else:
             self.print_line(token)
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,20 +8,20 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.building import BuildingCommand
-from clusters.management.consent import with_consent
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.building import ProvisioningCommand
+from clusters.management.consent import with_accepted_warnings
 from clusters.management.first_look import await_host_checks
 from clusters.management.requests import (
     add_request_arguments,
-    request_from,
+    parse_cluster_request,
     rewrite_etcd_flags,
 )
 from clusters.models.operation import Via
 
 
-class Command(BuildingCommand):
+class Command(ProvisioningCommand):
     """From the words of a command line."""
 
     help = gettext_noop("Create a cluster.")
@@ -43,14 +43,14 @@ class Command(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        request = request_from(given)
+    def run(self, given: Namespace) -> ExitCode:
+        request = parse_cluster_request(given)
         if not request.hosts:
             await_host_checks()
         if given.dry_run:
             return self.show_plan(given, queries.preview_cluster(request))
-        asker = Asker(user=None, via=Via.COMMAND)
-        operation = with_consent(
+        asker = Actor(user=None, via=Via.COMMAND)
+        operation = with_accepted_warnings(
             self,
             given,
             lambda codes: actions.create_cluster(asker, replace(request, accept=codes)),

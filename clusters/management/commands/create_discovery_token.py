@@ -8,10 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.addresses import url_problem
 from clusters.core.errors import PanelError, Problem, SpecError
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
 from clusters.models.operation import Via
 
@@ -45,10 +45,10 @@ class Command(PanelCommand):
             help=_("host name that members use for a store bound to 0.0.0.0"),
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         _validate_host(given.reached_as)
         made = actions.new_token(
-            Asker(user=None, via=Via.COMMAND),
+            Actor(user=None, via=Via.COMMAND),
             size=given.size,
             store=given.store,
             reached_as=given.reached_as,
@@ -57,11 +57,11 @@ class Command(PanelCommand):
             self.print_json(asdict(queries.token_row(made.pk)))
         else:
             self.print_line(made.address)
-        return Exit.DONE
+        return ExitCode.DONE
 
-    def report_error(self, given: Namespace, refusal: PanelError) -> Exit:
+    def report_error(self, given: Namespace, refusal: PanelError) -> ExitCode:
         code = super().report_error(given, refusal)
-        return Exit.FAILED if refusal.code == "token_not_ready" else code
+        return ExitCode.FAILED if refusal.code == "token_not_ready" else code
 
 
 def _validate_host(host: str) -> None:

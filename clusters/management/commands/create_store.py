@@ -9,7 +9,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.meeting import StoreAccess
 from clusters.core.request import StoreRequest
 from clusters.core.request_fields import (
@@ -18,21 +18,21 @@ from clusters.core.request_fields import (
     MANAGED_STORE_FIELDS,
     STORE_FIELDS,
 )
-from clusters.management.asking import Exit
-from clusters.management.consent import with_consent
-from clusters.management.files import text_of
+from clusters.management.asking import ExitCode
+from clusters.management.consent import with_accepted_warnings
+from clusters.management.files import read_text_file
 from clusters.management.first_look import await_host_checks
-from clusters.management.requests import add_argument, answers_from
+from clusters.management.requests import add_argument, parse_fields
 from clusters.management.stores import store_table
-from clusters.management.waiting import StartingCommand
+from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.texts import translate
 
-_FILES = ("password", "ca", "cert", "key")
+_FILE_FIELDS = ("password", "ca", "cert", "key")
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """One that the panel runs, or with --member-url one that is there already."""
 
     help = gettext_noop("Create a discovery store, or add an existing one.")
@@ -48,13 +48,13 @@ class Command(StartingCommand):
         _add_external(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         request = _request(given)
         if not request.is_external:
             if not request.host:
                 await_host_checks()
-            operation = with_consent(
+            operation = with_accepted_warnings(
                 self,
                 given,
                 lambda codes: actions.create_managed_store(
@@ -67,7 +67,7 @@ class Command(StartingCommand):
             self.print_json(asdict(queries.store_page(store.name)))
         else:
             self.print_line(_("Added %s; a worker checks it.") % store.name)
-        return Exit.DONE
+        return ExitCode.DONE
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(f"{progress.cluster}: {progress.explanation}")
@@ -101,14 +101,14 @@ def _add_external(parser: CommandParser) -> None:
 
 
 def _request(given: Namespace) -> StoreRequest:
-    return StoreRequest(**answers_from(given, STORE_FIELDS), access=_access(given))
+    return StoreRequest(**parse_fields(given, STORE_FIELDS), access=_access(given))
 
 
 def _access(given: Namespace) -> StoreAccess:
     """Secrets come from files: who looks at the processes sees command lines."""
     texts = {}
-    for name in _FILES:
+    for name in _FILE_FIELDS:
         path = getattr(given, f"{name}_file")
-        texts[name] = text_of(path, field=f"{name}-file") if path else ""
+        texts[name] = read_text_file(path, field=f"{name}-file") if path else ""
     texts["password"] = texts["password"].removesuffix("\n")
     return StoreAccess(user=given.user, skip_verify=given.skip_verify, **texts)

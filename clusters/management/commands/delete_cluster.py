@@ -8,15 +8,15 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.consent import typed
-from clusters.management.waiting import StartingCommand
-from clusters.models.operation import State, Via
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.consent import read_confirmation
+from clusters.management.waiting import OperationStartCommand
+from clusters.models.operation import OperationState, Via
 from clusters.queries import OperationProgress, RemovalView
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """Removes a cluster with all its data, once its name was typed."""
 
     help = gettext_noop("Delete a cluster and all its data.")
@@ -36,26 +36,31 @@ class Command(StartingCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        removal = queries.removal_of(given.name)
+    def run(self, given: Namespace) -> ExitCode:
+        removal = queries.preview_removal(given.name)
         question = _("Type %s to delete all this: ")
-        confirm = typed(self, given, removal.name, question, _what_goes(removal))
+        confirm = read_confirmation(
+            self, given, removal.name, question, _removal_lines(removal)
+        )
         operation = actions.delete_cluster(
-            Asker(user=None, via=Via.COMMAND),
+            Actor(user=None, via=Via.COMMAND),
             given.name,
             confirm=confirm,
             generation=removal.generation,
             snapshot=given.snapshot,
         )
         if operation.rules.rolls_back:  # its rollback removes the same things
-            self.expected_states = (State.CANCELLED.value, State.SUCCEEDED.value)
+            self.expected_states = (
+                OperationState.CANCELLED.value,
+                OperationState.SUCCEEDED.value,
+            )
         return self.report_operation(given, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s was deleted.") % progress.cluster)
 
 
-def _what_goes(removal: RemovalView) -> Iterator[str]:
+def _removal_lines(removal: RemovalView) -> Iterator[str]:
     container = _("%(name)s on %(host)s: container %(instance)s, volume %(data)s")
     process = _("%(name)s on %(host)s: its process and its data folder")
     for member in removal.members:

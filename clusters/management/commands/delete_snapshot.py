@@ -7,8 +7,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.consent import add_accept
 from clusters.models.operation import Via
 from clusters.queries.finding import find_snapshot
@@ -24,12 +24,12 @@ class Command(PanelCommand):
         parser.add_argument("snapshot", help=_("snapshot ID or ID prefix"))
         add_accept(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot, by_cluster=False)
         row = actions.delete_snapshot(asker, found, accept=given.accept)
         if given.json:
             self.print_json({"id": str(row.pk), "file": row.key})
         else:
             self.print_line(_("%s was deleted.") % row)
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,15 +8,15 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.consent import typed
-from clusters.management.waiting import StartingCommand
-from clusters.models.operation import State, Via
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.consent import read_confirmation
+from clusters.management.waiting import OperationStartCommand
+from clusters.models.operation import OperationState, Via
 from clusters.queries import OperationProgress, StorePage
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """Deletes one that the panel runs with its data; forgets any other."""
 
     help = gettext_noop("Delete a discovery store, or remove an external one.")
@@ -31,23 +31,28 @@ class Command(StartingCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         store = queries.store_page(given.name)
         known = {"name": store.name, "count": store.fresh_tokens}
         unused = _("%(name)s has %(count)s unused tokens.") % known
-        confirm = typed(self, given, store.name, _("Type %s to delete it: "), [unused])
-        asker = Asker(user=None, via=Via.COMMAND)
+        confirm = read_confirmation(
+            self, given, store.name, _("Type %s to delete it: "), [unused]
+        )
+        asker = Actor(user=None, via=Via.COMMAND)
         operation = actions.delete_store(asker, store.name, confirm=confirm)
         if operation is None:
             return self._report_removed(given, store)
         if operation.rules.rolls_back:  # its rollback removes the same things
-            self.expected_states = (State.CANCELLED.value, State.SUCCEEDED.value)
+            self.expected_states = (
+                OperationState.CANCELLED.value,
+                OperationState.SUCCEEDED.value,
+            )
         return self.report_operation(given, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s was deleted.") % progress.cluster)
 
-    def _report_removed(self, given: Namespace, store: StorePage) -> Exit:
+    def _report_removed(self, given: Namespace, store: StorePage) -> ExitCode:
         if given.json:
             self.print_json(asdict(store))
         else:
@@ -55,4 +60,4 @@ class Command(StartingCommand):
                 _("Removed %s from the panel; the store itself keeps running.")
                 % store.name
             )
-        return Exit.DONE
+        return ExitCode.DONE

@@ -6,9 +6,9 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.management.asking import Exit, PanelCommand, one_of
+from clusters.management.asking import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
-from clusters.queries.exports import FORMATS, export
+from clusters.queries.exports import FORMATS, export_cluster
 
 
 class Command(PanelCommand):
@@ -20,7 +20,7 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
         parser.add_argument(
-            "--format", default=FORMATS[0], metavar="FORM", help=one_of(FORMATS)
+            "--format", default=FORMATS[0], metavar="FORM", help=choices_help(FORMATS)
         )
         parser.add_argument(
             "--to",
@@ -29,8 +29,8 @@ class Command(PanelCommand):
             help=_("write the files into this folder"),
         )
 
-    def run(self, given: Namespace) -> Exit:
-        made = export(given.name, given.format)
+    def run(self, given: Namespace) -> ExitCode:
+        made = export_cluster(given.name, given.format)
         paths = write_files(given.to, made.files) if given.to else []
         if given.json:
             self.print_json({"format": made.format, "files": dict(made.files)})
@@ -39,4 +39,4 @@ class Command(PanelCommand):
                 self.print_line(str(path))
         else:
             self.stdout.write(made.text, ending="")
-        return Exit.DONE
+        return ExitCode.DONE

@@ -10,21 +10,21 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.compose.pasting import decode
 from clusters.core.compose.tickets import TokenChoice
 from clusters.core.errors import SpecError
-from clusters.management.asking import Exit
-from clusters.management.building import BuildingCommand, plan_json
-from clusters.management.consent import with_consent
-from clusters.management.files import beside, bytes_of
+from clusters.management.asking import ExitCode
+from clusters.management.building import ProvisioningCommand, plan_json
+from clusters.management.consent import with_accepted_warnings
+from clusters.management.files import find_sibling, read_file_head
 from clusters.management.first_look import await_host_checks
 from clusters.models.operation import Via
-from clusters.queries.compose_text import MOST_BYTES
+from clusters.queries.compose_text import MAX_FILE_BYTES
 from clusters.queries.imports import ImportLine, ImportView, read_import
 
 
-class Command(BuildingCommand):
+class Command(ProvisioningCommand):
     """Says what it makes of the file, and builds the cluster."""
 
     help = gettext_noop("Create a cluster from the etcd services in a Compose file.")
@@ -84,33 +84,33 @@ class Command(BuildingCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        env_file = given.env_file or beside(given.file, ".env")
+    def run(self, given: Namespace) -> ExitCode:
+        env_file = given.env_file or find_sibling(given.file, ".env")
         if env_file and not given.json:
             self.print_line(_("Reading variables from %s.") % env_file)
         if not given.host:
             await_host_checks()
         view = read_import(
-            _text(given.file, "file"),
+            _read_text(given.file, "file"),
             name=given.name,
             version=given.version,
             hosts=tuple(given.host),
             service=given.service,
             discovery=given.discovery,
-            env_file=_text(env_file, "env-file") if env_file else "",
+            env_file=_read_text(env_file, "env-file") if env_file else "",
         )
         if given.dry_run:
             return self._dry_run(given, view)
         self._print_report(given, view)
-        asker = Asker(user=None, via=Via.COMMAND)
-        operation = with_consent(
+        asker = Actor(user=None, via=Via.COMMAND)
+        operation = with_accepted_warnings(
             self,
             given,
             lambda codes: actions.import_cluster(asker, view, accept=codes),
         )
         return self.report_operation(given, operation)
 
-    def _dry_run(self, given: Namespace, view: ImportView) -> Exit:
+    def _dry_run(self, given: Namespace, view: ImportView) -> ExitCode:
         self._print_report(given, view)
         if view.problems or view.request is None:
             raise SpecError(view.problems)
@@ -123,7 +123,7 @@ class Command(BuildingCommand):
             understood = asdict(replace(view, request=request))
             del understood["problems"], understood["needed"]
             self.print_json({**understood, "plan": plan_json(preview)})
-            return Exit.DONE
+            return ExitCode.DONE
         return self.show_plan(given, preview)
 
     def _print_report(self, given: Namespace, view: ImportView) -> None:
@@ -134,7 +134,7 @@ class Command(BuildingCommand):
             (_("Changed:"), view.changed),
             (_("Not understood:"), view.not_understood),
         ):
-            for line in _listed(heading, lines):
+            for line in _section_lines(heading, lines):
                 self.print_line(line)
         if view.joining:
             self.print_line(
@@ -143,11 +143,11 @@ class Command(BuildingCommand):
             self.print_line(indent(view.joining.rstrip(), "  "))
 
 
-def _text(path: str, field: str) -> str:
-    return decode(bytes_of(path, field=field, most=MOST_BYTES + 1))
+def _read_text(path: str, field: str) -> str:
+    return decode(read_file_head(path, field=field, most=MAX_FILE_BYTES + 1))
 
 
-def _listed(heading: str, lines: Sequence[ImportLine]) -> Iterator[str]:
+def _section_lines(heading: str, lines: Sequence[ImportLine]) -> Iterator[str]:
     if lines:
         yield heading
     for line in lines:

@@ -9,11 +9,11 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.core.health import ClusterState
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.lists import (
-    WELL,
+    OK_STATES,
     cluster_table,
-    refuse_unknown_states,
+    validate_states,
     worst_first,
 )
 from clusters.queries import ClusterRow
@@ -42,17 +42,17 @@ class Command(PanelCommand):
             help=_("exit with code 5 if a listed cluster has a problem"),
         )
 
-    def run(self, given: Namespace) -> Exit:
-        refuse_unknown_states(given.state, STATES)
+    def run(self, given: Namespace) -> ExitCode:
+        validate_states(given.state, STATES)
         wanted = given.state or STATES
-        found = [row for row in _all() if row.verdict.state in wanted]
+        found = [row for row in _all_clusters() if row.verdict.state in wanted]
         clusters = worst_first(found)
         if given.json:
             self.print_json([asdict(cluster) for cluster in clusters])
         else:
             self._show(given, clusters)
-        is_well = all(c.verdict.state in WELL and not c.warnings for c in clusters)
-        return Exit.DONE if is_well or not given.check else Exit.UNHEALTHY
+        is_well = all(c.verdict.state in OK_STATES and not c.warnings for c in clusters)
+        return ExitCode.DONE if is_well or not given.check else ExitCode.UNHEALTHY
 
     def _show(self, given: Namespace, clusters: list[ClusterRow]) -> None:
         if clusters:
@@ -64,7 +64,7 @@ class Command(PanelCommand):
             self.print_line(_("There are no clusters yet. Create one with: %s") % line)
 
 
-def _all() -> list[ClusterRow]:
+def _all_clusters() -> list[ClusterRow]:
     """Every page of the list."""
     rows: list[ClusterRow] = []
     after: str | None = ""

@@ -7,8 +7,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.places import disk_warnings, place_table
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.places import destination_table, disk_warnings
 
 
 class Command(PanelCommand):
@@ -17,20 +17,20 @@ class Command(PanelCommand):
     help = gettext_noop("List backup destinations.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> Exit:
-        places = queries.place_list()
+    def run(self, given: Namespace) -> ExitCode:
+        places = queries.destination_list()
         if given.json:
             self.print_json([asdict(place) for place in places])
-            return Exit.DONE
+            return ExitCode.DONE
         if not places:
             self.print_line(
                 _("No destinations: snapshots are only on the panel's disk.")
             )
-            return Exit.DONE
-        self.print_table(place_table(places))
+            return ExitCode.DONE
+        self.print_table(destination_table(places))
         for line in disk_warnings(places):
             self.print_line(line)
         for place in places:
             if place.reason:
                 self.print_line(f"{place.name}: {place.reason} {place.cure}".rstrip())
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import Exit, PanelCommand, add_limit, refuse_limit
+from clusters.management.asking import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.stores import token_table
 
 
@@ -24,12 +24,12 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        refuse_limit(given.limit)
+    def run(self, given: Namespace) -> ExitCode:
+        validate_limit(given.limit)
         tokens, _more = queries.token_list(store=given.store, limit=given.limit)
         if given.json:
             self.print_json([asdict(token) for token in tokens])
-            return Exit.DONE
+            return ExitCode.DONE
         for line in token_table(tokens):
             self.print_line(line)
-        return Exit.DONE
+        return ExitCode.DONE

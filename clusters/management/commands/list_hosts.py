@@ -7,7 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.lists import host_table
 
 
@@ -17,16 +17,16 @@ class Command(PanelCommand):
     help = gettext_noop("List the hosts where members can run.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         hosts = queries.host_list()
         if given.json:
             self.print_json([asdict(host) for host in hosts])
-            return Exit.DONE
+            return ExitCode.DONE
         if not hosts:
             self.print_line(_("There are no hosts yet. Add one in the admin site."))
-            return Exit.DONE
+            return ExitCode.DONE
         self.print_table(host_table(hosts))
         for host in hosts:
             if host.reason:
                 self.print_line(f"{host.name}: {host.reason} {host.cure}".rstrip())
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import Exit, PanelCommand, add_limit, refuse_limit
-from clusters.management.lists import operation_table, refuse_unknown_states
-from clusters.models.operation import State
+from clusters.management.asking import ExitCode, PanelCommand, add_limit, validate_limit
+from clusters.management.lists import operation_table, validate_states
+from clusters.models.operation import OperationState
 
 
 class Command(PanelCommand):
@@ -30,13 +30,13 @@ class Command(PanelCommand):
             "--state",
             default="",
             metavar="STATE",
-            help=_("only those in this state: %s") % ", ".join(State.values),
+            help=_("only those in this state: %s") % ", ".join(OperationState.values),
         )
         add_limit(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        refuse_limit(given.limit)
-        refuse_unknown_states(filter(None, [given.state]), State.values)
+    def run(self, given: Namespace) -> ExitCode:
+        validate_limit(given.limit)
+        validate_states(filter(None, [given.state]), OperationState.values)
         operations, _more = queries.operation_list(
             cluster_name=given.cluster, state=given.state, limit=given.limit
         )
@@ -46,4 +46,4 @@ class Command(PanelCommand):
             self.print_table(operation_table(operations))
         else:
             self.print_line(_("No operations found."))
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import Exit, PanelCommand, add_limit, refuse_limit
+from clusters.management.asking import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.snapshots import snapshot_table
 
 
@@ -27,8 +27,8 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        refuse_limit(given.limit)
+    def run(self, given: Namespace) -> ExitCode:
+        validate_limit(given.limit)
         rows, _more = queries.snapshot_list(cluster=given.cluster, limit=given.limit)
         if given.json:
             self.print_json([asdict(row) for row in rows])
@@ -36,4 +36,4 @@ class Command(PanelCommand):
             self.print_table(snapshot_table(rows))
         else:
             self.print_line(_("No snapshots found."))
-        return Exit.DONE
+        return ExitCode.DONE

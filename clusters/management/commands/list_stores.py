@@ -6,7 +6,7 @@ from dataclasses import asdict
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.stores import store_table
 
 
@@ -16,14 +16,14 @@ class Command(PanelCommand):
     help = gettext_noop("List discovery stores and their state.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         stores = queries.store_list()
         if given.json:
             self.print_json([asdict(store) for store in stores])
-            return Exit.DONE
+            return ExitCode.DONE
         for line in store_table(stores):
             self.print_line(line)
         for store in stores:
             if store.reason:
                 self.print_line(f"{store.name}: {store.reason} {store.cure}".rstrip())
-        return Exit.DONE
+        return ExitCode.DONE

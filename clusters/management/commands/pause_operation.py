@@ -4,10 +4,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.existing import OperationCommand
+from clusters.management.existing import OperationControlCommand
 
 
-class Command(OperationCommand):
+class Command(OperationControlCommand):
     """It stops where every member is there."""
 
     help = gettext_noop("Pause an operation before the next member.")

@@ -8,8 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
 from clusters.queries.finding import find_snapshot
@@ -25,8 +25,8 @@ class Command(PanelCommand):
         add_snapshot_argument(parser)
         parser.add_argument("--off", action="store_true", help=_("unpin the snapshot"))
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
         row = actions.pin_snapshot(asker, found, pinned=not given.off)
         if given.json:
@@ -34,4 +34,4 @@ class Command(PanelCommand):
         else:
             words = _("%s is pinned.") if row.pinned else _("%s is not pinned.")
             self.print_line(words % row)
-        return Exit.DONE
+        return ExitCode.DONE

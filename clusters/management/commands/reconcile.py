@@ -10,10 +10,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 
 PAUSE_SECONDS = 1.0
-ENDS = (signal.SIGTERM, signal.SIGINT)
+STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
 
 class Command(PanelCommand):
@@ -27,13 +27,13 @@ class Command(PanelCommand):
             "--forever", action="store_true", help=_("repeat until Ctrl-C")
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         stop = threading.Event()
         if not given.forever:
             self._once(given, stop.is_set, quiet=False)
-            return Exit.DONE
+            return ExitCode.DONE
         # An exception out of a signal may get lost on its way; an event does not.
-        before = {n: signal.signal(n, lambda *_: stop.set()) for n in ENDS}
+        before = {n: signal.signal(n, lambda *_: stop.set()) for n in STOP_SIGNALS}
         try:
             while not stop.is_set():
                 if not self._once(given, stop.is_set, quiet=True):
@@ -41,7 +41,7 @@ class Command(PanelCommand):
         finally:
             for number, handler in before.items():
                 signal.signal(number, handler)
-        return Exit.DONE
+        return ExitCode.DONE
 
     def _once(
         self, given: Namespace, is_asked_to_end: Callable[[], bool], *, quiet: bool

@@ -8,16 +8,16 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.consent import typed, with_consent
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.consent import read_confirmation, with_accepted_warnings
 from clusters.management.restore_options import add_keep_revision
-from clusters.management.waiting import StartingCommand
+from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """What is left is saved before anything is touched."""
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
@@ -45,14 +45,14 @@ class Command(StartingCommand):
         add_keep_revision(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         hosts = [name for part in given.hosts for name in part.split(",") if name]
         if not given.json:
             self._print_relocations(given.name, hosts)
         question = _("Type %s to recreate all of its members: ")
-        confirm = typed(self, given, given.name, question)
-        operation = with_consent(
+        confirm = read_confirmation(self, given, given.name, question)
+        operation = with_accepted_warnings(
             self,
             given,
             lambda codes: actions.recover_cluster(
@@ -69,7 +69,7 @@ class Command(StartingCommand):
 
     def _print_relocations(self, name: str, hosts: Sequence[str]) -> None:
         """Where members go that cannot stay."""
-        found = queries.recovery(name, hosts)
+        found = queries.preview_recovery(name, hosts)
         for member in found.members:
             if member.goes_to:
                 known = {"name": member.name, "old": member.host, "new": member.goes_to}

@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.consent import typed
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.consent import read_confirmation
 from clusters.models.operation import Via
 
 
@@ -24,11 +24,13 @@ class Command(PanelCommand):
         parser.add_argument("name", help=_("name of the destination"))
         parser.add_argument("--confirm", metavar="NAME", help=_("the name again"))
 
-    def run(self, given: Namespace) -> Exit:
-        place = queries.place_row(given.name)
-        confirm = typed(self, given, place.name, _("Type %s to remove it: "))
-        actions.remove_place(
-            Asker(user=None, via=Via.COMMAND), place.name, confirm=confirm
+    def run(self, given: Namespace) -> ExitCode:
+        place = queries.destination_row(given.name)
+        confirm = read_confirmation(
+            self, given, place.name, _("Type %s to remove it: ")
+        )
+        actions.remove_destination(
+            Actor(user=None, via=Via.COMMAND), place.name, confirm=confirm
         )
         if given.json:
             self.print_json(asdict(place))
@@ -36,4 +38,4 @@ class Command(PanelCommand):
             self.print_line(
                 _("Removed %s from the panel; its copies are kept.") % place.name
             )
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,19 +8,22 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.consent import typed, with_consent
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.consent import read_confirmation, with_accepted_warnings
 from clusters.management.restore_options import add_keep_revision
-from clusters.management.restore_settings import add_settings_arguments, settings_from
+from clusters.management.restore_settings import (
+    add_settings_arguments,
+    parse_restore_settings,
+)
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.management.waiting import StartingCommand
+from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.finding import find_snapshot
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """Of two ways one must be named: neither is done by mistake."""
 
     help = gettext_noop("Restore a snapshot, as a new cluster or in place.")
@@ -63,10 +66,10 @@ class Command(StartingCommand):
         add_settings_arguments(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
-        settings = settings_from(given)
+        settings = parse_restore_settings(given)
         if given.new_name:
             operation = actions.restore_as_new(
                 asker,
@@ -80,8 +83,8 @@ class Command(StartingCommand):
         settings.refuse_in_place()
         question = _("Type %s to restore it to this snapshot: ")
         name = queries.snapshot_row(found).cluster
-        confirm = typed(self, given, name, question)
-        operation = with_consent(
+        confirm = read_confirmation(self, given, name, question)
+        operation = with_accepted_warnings(
             self,
             given,
             lambda codes: actions.restore_in_place(

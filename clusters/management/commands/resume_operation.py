@@ -4,11 +4,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.building import BuildingCommand
-from clusters.management.existing import OperationCommand
+from clusters.management.building import ProvisioningCommand
+from clusters.management.existing import OperationControlCommand
 
 
-class Command(OperationCommand, BuildingCommand):
+class Command(OperationControlCommand, ProvisioningCommand):
     """A member that did not come back is tried again."""
 
     help = gettext_noop("Resume a paused operation.")

@@ -7,16 +7,16 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.building import BuildingCommand
-from clusters.management.existing import OperationCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.building import ProvisioningCommand
+from clusters.management.existing import OperationControlCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.finding import find_operation
 
 
-class Command(OperationCommand, BuildingCommand):
+class Command(OperationControlCommand, ProvisioningCommand):
     """Starts a new operation that does what the old one did not finish."""
 
     help = gettext_noop("Retry an operation that did not succeed.")
@@ -30,9 +30,9 @@ class Command(OperationCommand, BuildingCommand):
             help=_("continue without the safety snapshot at which it stopped"),
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         operation = actions.retry_operation(
-            Asker(user=None, via=Via.COMMAND),
+            Actor(user=None, via=Via.COMMAND),
             find_operation(given.operation),
             snapshot=not given.no_snapshot,
         )

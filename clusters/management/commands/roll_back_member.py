@@ -4,17 +4,17 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.existing import OperationCommand
+from clusters.management.existing import OperationControlCommand
 
 
-class Command(OperationCommand):
+class Command(OperationControlCommand):
     """Reverts the member that was changed last; the operation stays paused."""
 
     help = gettext_noop("Roll back the latest member in a paused operation.")
     examples = ("shop --wait",)
     expected_states = ()
     expects_pause = True
-    action = staticmethod(actions.take_member_back)
+    action = staticmethod(actions.roll_back_member)
 
     def started_message(self) -> str:
         return _("Rolling back a member: %(kind)s of %(cluster)s.")

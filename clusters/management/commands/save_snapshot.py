@@ -9,18 +9,18 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.errors import ConflictError
 from clusters.core.snapshots import FILE_DAMAGED, USE_A_COPY
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.files import copy_file
-from clusters.management.places import waited_for
+from clusters.management.places import wait_until
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
 from clusters.queries.finding import find_snapshot
 
 # A large one may come over a slow line.
-_LONGEST = 3600.0
+_FETCH_TIMEOUT_SECONDS = 3600.0
 
 
 class Command(PanelCommand):
@@ -33,13 +33,16 @@ class Command(PanelCommand):
         add_snapshot_argument(parser)
         parser.add_argument("file", type=Path, help=_("file or folder to write to"))
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         snapshot_id = find_snapshot(given.snapshot)
         if not actions.fetch_snapshot(asker, snapshot_id).is_here:
             if not given.json:
                 self.print_line(_("Copying it to the panel's disk first."))
-            waited_for(lambda: queries.snapshot_row(snapshot_id).is_here, _LONGEST)
+            wait_until(
+                lambda: queries.snapshot_row(snapshot_id).is_here,
+                _FETCH_TIMEOUT_SECONDS,
+            )
         found = actions.open_snapshot(asker, snapshot_id)
         wanted = given.file / found.name if given.file.is_dir() else given.file
         with found.path.open("rb") as file:
@@ -53,4 +56,4 @@ class Command(PanelCommand):
             self.print_json({"file": str(wanted), "size": found.size})
         else:
             self.print_line(str(wanted))
-        return Exit.DONE
+        return ExitCode.DONE

@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.core.quantities import HOUR
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.consent import add_accept
 from clusters.management.numbers import NEVER, interval
 from clusters.models.operation import Via
@@ -39,7 +39,7 @@ class Command(PanelCommand):
             parser.add_argument(f"--{name}", type=int, metavar="N", help=words)
         add_accept(parser)
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         changes: dict[str, int | None] = {
             name: getattr(given, name)
             for name in ("hourly", "daily", "weekly")
@@ -48,17 +48,17 @@ class Command(PanelCommand):
         if given.every is not None:
             changes["hours"] = None if given.every == NEVER else given.every
         if changes:
-            asker = Asker(user=None, via=Via.COMMAND)
+            asker = Actor(user=None, via=Via.COMMAND)
             actions.change_schedule(asker, given.name, changes, accept=given.accept)
         found = queries.snapshot_schedule(given.name)
         if given.json:
             self.print_json(asdict(found))
         else:
-            self.print_line(_in_words(found))
-        return Exit.DONE
+            self.print_line(_describe_schedule(found))
+        return ExitCode.DONE
 
 
-def _in_words(found: ScheduleView) -> str:
+def _describe_schedule(found: ScheduleView) -> str:
     if found.hours is None:
         return _("Snapshots are taken only on request, and none is deleted.")
     words = _(

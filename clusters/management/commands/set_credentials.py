@@ -10,8 +10,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.consent import add_accept
 from clusters.management.old_names import add_renamed_flag
 from clusters.models.operation import Via
@@ -42,20 +42,20 @@ class Command(PanelCommand):
         )
         add_accept(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         if given.forget:
             actions.forget_login(asker, given.name)
         else:
-            queries.cluster_login(given.name)  # fail before the password prompt
+            queries.cluster_credentials(given.name)  # fail before the password prompt
             actions.set_login(
                 asker,
                 given.name,
                 user=given.user,
-                password=_password(given.user),
+                password=_read_password(given.user),
                 accept=given.accept,
             )
-        found = queries.cluster_login(given.name)
+        found = queries.cluster_credentials(given.name)
         if given.json:
             self.print_json(asdict(found))
         elif found.user:
@@ -66,10 +66,10 @@ class Command(PanelCommand):
         else:
             said = _("Removed the panel's etcd credentials for {name}.")
             self.print_line(said.replace("{name}", given.name))
-        return Exit.DONE
+        return ExitCode.DONE
 
 
-def _password(user: str) -> str:
+def _read_password(user: str) -> str:
     if sys.stdin.isatty():
         return getpass(_("Password of %s: ") % user)
     return sys.stdin.readline().rstrip("\r\n")

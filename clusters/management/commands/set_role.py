@@ -7,10 +7,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
+from clusters.actions import Actor
 from clusters.actions.users import UserRequest
 from clusters.core.old_names import OLD_ROLES
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.models.operation import Via
 from clusters.queries.people import user_named
 
@@ -30,14 +30,14 @@ class Command(PanelCommand):
             help=", ".join(OLD_ROLES.values()),
         )
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         user = user_named(given.user)
         stored = {current: old for old, current in OLD_ROLES.items()}
         role = stored.get(given.role, given.role)
         wanted = UserRequest(name=user.name, role=role, is_active=user.is_active)
-        actions.change_user(Asker(user=None, via=Via.COMMAND), user.id, wanted)
+        actions.change_user(Actor(user=None, via=Via.COMMAND), user.id, wanted)
         if given.json:
             self.print_json({"user": user.name, "role": role})
         else:
             self.print_line(f"{user.name}: {given.role}")
-        return Exit.DONE
+        return ExitCode.DONE

@@ -12,12 +12,12 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.core.text import say
-from clusters.management.asking import Exit, PanelCommand
+from clusters.management.asking import ExitCode, PanelCommand
 from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
 from clusters.queries import ClusterPage, DatabaseSpace
 from clusters.queries.texts import translate
-from clusters.queries.words import word
+from clusters.queries.words import translate_code
 
 
 class Command(PanelCommand):
@@ -29,7 +29,7 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
 
-    def run(self, given: Namespace) -> Exit:
+    def run(self, given: Namespace) -> ExitCode:
         page = queries.cluster_page(given.name)
         space = queries.database_space(given.name)
         if given.json:
@@ -37,7 +37,7 @@ class Command(PanelCommand):
         else:
             for line in _lines(page, space):
                 self.print_line(line)
-        return Exit.DONE
+        return ExitCode.DONE
 
 
 def _as_json(space: DatabaseSpace) -> dict[str, Any]:
@@ -47,7 +47,7 @@ def _as_json(space: DatabaseSpace) -> dict[str, Any]:
 
 def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     """What, why, what to do; then the members, and how to ask them oneself."""
-    yield from _how_it_is(page)
+    yield from _health_lines(page)
     yield _("etcd %(version)s, %(mode)s, cluster ID %(id)s, last checked %(when)s") % {
         "version": page.version,
         "mode": page.bootstrap,
@@ -64,16 +64,16 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     for member in page.members:
         if member.why:
             yield f"{member.name}: {member.why} {member.advice}".rstrip()
-    yield from _database(space)
+    yield from _database_lines(space)
     yield ""
-    yield from _where_it_is(page)
+    yield from _connection_lines(page)
     for operation in page.operations[:1]:
-        kind = word(operation.kind)
-        words = _state_of(kind, operation.state, operation.explanation)
+        kind = translate_code(operation.kind)
+        words = _format_state(kind, operation.state, operation.explanation)
         yield _("Last operation: %s") % words
 
 
-def _database(space: DatabaseSpace) -> Iterator[str]:
+def _database_lines(space: DatabaseSpace) -> Iterator[str]:
     if space.size is None or space.free is None:
         return
     words = _("Database: %(size)s of %(quota)s; defragmenting frees %(free)s.")
@@ -89,9 +89,9 @@ def _database(space: DatabaseSpace) -> Iterator[str]:
         yield space.compaction_note
 
 
-def _how_it_is(page: ClusterPage) -> Iterator[str]:
+def _health_lines(page: ClusterPage) -> Iterator[str]:
     verdict = page.verdict
-    yield _state_of(page.name, verdict.state, verdict.what)
+    yield _format_state(page.name, verdict.state, verdict.what)
     yield from filter(None, (verdict.why, verdict.do))
     yield from next_step_lines(page)
     if page.outdated:
@@ -110,7 +110,7 @@ def _how_it_is(page: ClusterPage) -> Iterator[str]:
         yield _("Automatic repair is paused: the panel only monitors this cluster.")
 
 
-def _where_it_is(page: ClusterPage) -> Iterator[str]:
+def _connection_lines(page: ClusterPage) -> Iterator[str]:
     """Nothing, while others answer at all of its ports."""
     if not page.endpoints:
         return
@@ -129,6 +129,6 @@ def _indented(commands: Iterable[str]) -> Iterator[str]:
     return (f"    {line}" for line in commands)
 
 
-def _state_of(what: str, state: str, why: str) -> str:
+def _format_state(what: str, state: str, why: str) -> str:
     words = say("{what}: {state}. {why}", what=what, state=state, why=why)
     return translate(words).strip()

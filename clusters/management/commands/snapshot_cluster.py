@@ -7,15 +7,15 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
 from clusters.management.snapshots import snapshot_table
-from clusters.management.waiting import StartingCommand
+from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """With `--wait` it shows what was taken."""
 
     help = gettext_noop("Take a snapshot of a cluster.")
@@ -25,8 +25,8 @@ class Command(StartingCommand):
         parser.add_argument("name", help=_("name of the cluster"))
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         return self.report_operation(given, actions.take_snapshot(asker, given.name))
 
     def print_success(self, progress: OperationProgress) -> None:

@@ -7,16 +7,16 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit
-from clusters.management.consent import typed, with_consent
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
+from clusters.management.consent import read_confirmation, with_accepted_warnings
 from clusters.management.restore_options import add_keep_revision
-from clusters.management.waiting import StartingCommand
+from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """What it holds now is set aside in turn."""
 
     help = gettext_noop("Undo a restore in place.")
@@ -37,11 +37,11 @@ class Command(StartingCommand):
         add_keep_revision(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         question = _("Type %s to return to the pre-restore data: ")
-        confirm = typed(self, given, given.name, question)
-        operation = with_consent(
+        confirm = read_confirmation(self, given, given.name, question)
+        operation = with_accepted_warnings(
             self,
             given,
             lambda codes: actions.undo_restore(

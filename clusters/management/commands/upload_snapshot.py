@@ -8,11 +8,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Asker
-from clusters.management.asking import Exit, PanelCommand
-from clusters.management.consent import with_consent
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.consent import with_accepted_warnings
 from clusters.management.data_directory import database_path
-from clusters.management.files import STANDARD_INPUT, pieces_of
+from clusters.management.files import STANDARD_INPUT, read_chunks
 from clusters.management.snapshots import snapshot_table
 from clusters.models.operation import Via
 
@@ -41,13 +41,13 @@ class Command(PanelCommand):
             help=_("member_database: accept that the newest writes may be missing"),
         )
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         called = "" if given.file == STANDARD_INPUT else given.file
         with actions.upload_snapshot(asker, name=given.name) as upload:
-            for piece in pieces_of(database_path(given.file), field="file"):
+            for piece in read_chunks(database_path(given.file), field="file"):
                 upload.write(piece)
-            kept = with_consent(
+            kept = with_accepted_warnings(
                 self,
                 given,
                 lambda codes: upload.keep(file=called, accept=codes),
@@ -58,4 +58,4 @@ class Command(PanelCommand):
             self.print_json(asdict(row))
         else:
             self.print_table(snapshot_table([row]))
-        return Exit.DONE
+        return ExitCode.DONE

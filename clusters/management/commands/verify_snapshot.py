@@ -7,16 +7,16 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Asker
-from clusters.management.asking import Exit
+from clusters.actions import Actor
+from clusters.management.asking import ExitCode
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.management.waiting import StartingCommand
+from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.finding import find_snapshot
 
 
-class Command(StartingCommand):
+class Command(OperationStartCommand):
     """Starts a temporary member on the snapshot and compares its data."""
 
     help = gettext_noop("Verify a snapshot by a test restore.")
@@ -26,10 +26,10 @@ class Command(StartingCommand):
         add_snapshot_argument(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> Exit:
-        asker = Asker(user=None, via=Via.COMMAND)
+    def run(self, given: Namespace) -> ExitCode:
+        asker = Actor(user=None, via=Via.COMMAND)
         found = find_snapshot(given.snapshot)
-        return self.report_operation(given, actions.prove_snapshot(asker, found))
+        return self.report_operation(given, actions.verify_snapshot(asker, found))
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("The snapshot of %s can be restored.") % progress.cluster)

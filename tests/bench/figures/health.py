@@ -18,7 +18,7 @@ from itertools import pairwise
 import psutil
 
 from clusters.etcd.compat import etcdrpc, grpc
-from etcdpanel.up.console import complain
+from etcdpanel.up.console import print_error
 from tests import parts
 from tests.bench import pairs
 from tests.bench.fleet import Fleet
@@ -185,7 +185,7 @@ class Bench:
         used_after, checks_after = read()
         ours = (used_after - used) / (checks_after - checks)
         pair = pairs.Pair(ours=ours, theirs=self._reference())
-        complain(f"  CPU: {ours * 1000:.2f} ms / {pair.theirs * 1000:.2f} ms")
+        print_error(f"  CPU: {ours * 1000:.2f} ms / {pair.theirs * 1000:.2f} ms")
         return pair
 
     def _reference(self) -> float:
@@ -222,7 +222,7 @@ class Bench:
             }
         )
         self._door.delete(name)
-        complain(f"  create: {seconds:.2f} s")
+        print_error(f"  create: {seconds:.2f} s")
         return seconds
 
 

@@ -8,11 +8,11 @@ import pytest
 
 from clusters.core.compose.reading import read_compose
 from clusters.core.container import DATA_DIR, network_aliases
-from clusters.core.drafting import draft
+from clusters.core.drafting import build_spec
 from clusters.core.flags import member_flags
-from clusters.core.joining import joining
+from clusters.core.joining import join_network_snippet
 from clusters.core.leaving import static_bootstrap
-from clusters.queries.compose_text import read_text, write_text
+from clusters.queries.compose_text import dump_compose, load_compose
 from tests.builders import offer, offers
 from tests.drivers.docker_world import docker_world
 from tests.meeting.program import await_true
@@ -35,13 +35,15 @@ services:
 @pytest.mark.parametrize("which", ["old", "new"])
 def test_the_lines_of_the_report_let_a_program_reach_the_cluster(which, tmp_path):
     with docker_world(which) as world:
-        document = read_text(FILE)
+        document = load_compose(FILE)
         reading = read_compose(document, name=world.name, version="")
         run(world, reading.request)
         del document["services"]["store"]
-        (tmp_path / "compose.yml").write_text(write_text(document))
+        (tmp_path / "compose.yml").write_text(dump_compose(document))
         apps = {app.name: app.networks for app in reading.apps}
-        lines = write_text(joining(f"{world.name}-net", apps, reading.networks))
+        lines = dump_compose(
+            join_network_snippet(f"{world.name}-net", apps, reading.networks)
+        )
         (tmp_path / "compose.override.yml").write_text(lines)
         try:
             done = compose(world, tmp_path, "up", "--exit-code-from=app")
@@ -56,7 +58,7 @@ def run(world, request):
     asked = replace(
         request, hosts=("docker",), client_ports=(client,), peer_ports=(peer,)
     )
-    spec = draft(asked, offers(offer()))
+    spec = build_spec(asked, offers(offer()))
     (member,) = spec.members
     bootstrap = static_bootstrap(spec, member)
     launch = world.launch(

@@ -9,10 +9,10 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.container import DATA_DIR
-from clusters.core.drafting import draft
+from clusters.core.drafting import build_spec
 from clusters.core.flags import member_flags
 from clusters.core.leaving import static_bootstrap
-from clusters.core.meeting import OPEN_ACCESS, Ticket
+from clusters.core.meeting import ANONYMOUS_ACCESS, DiscoveryConfig
 from clusters.core.spec import BootstrapMode, Role
 from clusters.discovery.flags import v2_flags, v3_flags
 from tests.builders import offer, offers
@@ -41,7 +41,7 @@ def test_a_static_cluster_goes_on_with_its_data_and_begins_anew_as_itself(
         left.form(static_bootstrap)
         left.assert_resumes_and_rebootstraps()
         asked = replace(left.imported(), name=world.name, hosts=("docker",))
-        assert draft(asked, offers(offer())) == left.spec
+        assert build_spec(asked, offers(offer())) == left.spec
 
 
 def test_the_containers_of_the_panel_may_stay_behind_stopped(world, tmp_path):
@@ -84,7 +84,7 @@ def test_a_cluster_by_v2_discovery_keeps_its_identity_without_its_store(
         method="PUT",
     )
     urllib.request.urlopen(request, timeout=SECONDS).close()
-    ticket = Ticket(url=f"http://store:2379{path}", is_own=True)
+    ticket = DiscoveryConfig(url=f"http://store:2379{path}", is_own=True)
     met = replace(planned, bootstrap=BootstrapMode.DISCOVERY_V2, ticket=ticket)
     left = Leaving(world, tmp_path, met)
     left.form(lambda spec, member: v2_flags(spec.ticket))
@@ -105,10 +105,10 @@ def test_a_cluster_by_v3_discovery_keeps_its_identity_without_its_store(
     endpoint = f"--endpoints=127.0.0.1:{port}"
     command = [ctl, endpoint, f"--command-timeout={SECONDS}s", "put", key, "3"]
     subprocess.run(command, check=True, capture_output=True)
-    ticket = Ticket(token="token-3", endpoints=("http://store:2379",))
+    ticket = DiscoveryConfig(token="token-3", endpoints=("http://store:2379",))
     met = replace(planned, bootstrap=BootstrapMode.DISCOVERY_V3, ticket=ticket)
     left = Leaving(world, tmp_path, met)
-    left.form(lambda spec, member: v3_flags(spec.ticket, OPEN_ACCESS, {}))
+    left.form(lambda spec, member: v3_flags(spec.ticket, ANONYMOUS_ACCESS, {}))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
     left.assert_resumes_and_rebootstraps()
     assert left.imported().bootstrap == "discovery_v3"
@@ -117,7 +117,9 @@ def test_a_cluster_by_v3_discovery_keeps_its_identity_without_its_store(
 def test_a_cluster_by_srv_records_begins_anew_as_itself_without_a_name_server(
     world, tmp_path
 ):
-    ticket = Ticket(domain="example.test", dns="external", name_servers=("10.0.0.53",))
+    ticket = DiscoveryConfig(
+        domain="example.test", dns="external", name_servers=("10.0.0.53",)
+    )
     met = replace(definition(world), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
     left = Leaving(world, tmp_path, met)
     left.write()

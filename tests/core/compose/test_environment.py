@@ -2,9 +2,9 @@
 
 import pytest
 
-from clusters.core.compose.environment import supply
+from clusters.core.compose.environment import apply_env_values
 from clusters.core.compose.reading import read_compose
-from clusters.core.compose.variables import put_in
+from clusters.core.compose.variables import substitute_known
 from clusters.core.errors import SpecError
 
 VALUES = {
@@ -19,7 +19,7 @@ IMAGE = "quay.io/coreos/etcd:${TAG}"
 
 
 def supplied(**services):
-    return supply({"services": services}, VALUES)
+    return apply_env_values({"services": services}, VALUES)
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,7 @@ def supplied(**services):
     ],
 )
 def test_known_values_take_the_place_of_their_variables(written, known):
-    assert put_in(written, VALUES.get) == known
+    assert substitute_known(written, VALUES.get) == known
 
 
 def test_etcd_gets_what_it_asks_for_and_others_get_nothing():
@@ -87,7 +87,7 @@ def test_an_environment_that_is_none_stays_for_whoever_refuses_it(written):
 def test_a_password_is_left_in_the_env_file_whatever_it_is_called(name):
     values = {"TAG": "v3.6.17", name: "hunter2"}
     body = {"image": IMAGE, "env_file": ".env"}
-    found = supply({"services": {"etcd": body}}, values)
+    found = apply_env_values({"services": {"etcd": body}}, values)
     assert found.used == {"TAG": "v3.6.17"}
     assert "hunter2" not in str(found)
 
@@ -96,7 +96,7 @@ def test_a_program_that_gets_the_same_env_file_is_no_etcd_for_that():
     values = VALUES | {"ETCD_LISTEN_CLIENT_URLS": "http://0.0.0.0:2379"}
     app = {"image": "example/app", "env_file": ".env"}
     services = {"etcd": {"image": IMAGE, "env_file": ".env"}, "app": app}
-    found = supply({"services": services}, values).document
+    found = apply_env_values({"services": services}, values).document
     assert found["services"]["app"] == app
     reading = read_compose(found, name="x", version="")
     assert reading.request.size == 1
@@ -127,7 +127,9 @@ def test_a_service_that_only_says_a_part_of_an_etcd_is_filled_too():
 
 @pytest.mark.parametrize("services", [None, [], {"a": None}, {"a": {"ports": 5}}])
 def test_what_is_no_service_stays_as_it_is(services):
-    assert supply({"services": services}, VALUES).document == {"services": services}
+    assert apply_env_values({"services": services}, VALUES).document == {
+        "services": services
+    }
 
 
 def test_a_broken_service_stays_for_whoever_refuses_it():
@@ -138,12 +140,12 @@ def test_a_broken_service_stays_for_whoever_refuses_it():
 def test_a_long_value_in_many_places_is_refused():
     body = {"image": IMAGE, "command": "$LONG" * 1000}
     with pytest.raises(SpecError, match="are too long"):
-        supply({"services": {"a": body}}, {"LONG": "x" * 100_000})
+        apply_env_values({"services": {"a": body}}, {"LONG": "x" * 100_000})
 
 
 def test_what_is_no_sound_file_is_left_to_its_reader():
     large = {"services": {"a": {"image": IMAGE, "command": ["x" * 8000] * 10_000}}}
-    assert supply(large, VALUES).document is large
+    assert apply_env_values(large, VALUES).document is large
 
 
 def problems(**body):

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from clusters.core.compose.numbers import as_compose_writes
+from clusters.core.compose.numbers import format_plain_scalar
 from tests.parts import compose_binary
 
 WRITTEN = """
@@ -28,7 +28,7 @@ def test_numbers_are_those_of_compose(tmp_path):
     done = subprocess.run(asked, capture_output=True, check=True, timeout=60)
     found = json.loads(done.stdout)["services"]["e"]["environment"]
     assert len(found) == len(VALUES)
-    assert {v: as_compose_writes(v) for v in VALUES} == {
+    assert {v: format_plain_scalar(v) for v in VALUES} == {
         value: found[f"V{number}"] for number, value in enumerate(VALUES)
     }
 
@@ -38,9 +38,9 @@ def test_numbers_are_those_of_compose(tmp_path):
     [("10_000", "10000"), ("014", "12"), ("8e9", "8e+09"), ("22:22", "22:22")],
 )
 def test_some_of_them_are_known_without_it(written, handed):
-    assert as_compose_writes(written) == handed
+    assert format_plain_scalar(written) == handed
 
 
 def test_a_hostile_number_stays_a_text():
-    assert as_compose_writes("9" * 100_000) == "9" * 100_000
-    assert as_compose_writes("1e999999999") == "1e999999999"
+    assert format_plain_scalar("9" * 100_000) == "9" * 100_000
+    assert format_plain_scalar("1e999999999") == "1e999999999"

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from clusters.core.compose.reading import read_compose
-from clusters.core.drafting import draft
+from clusters.core.drafting import build_spec
 from tests.builders import offer, offers
 
 
@@ -19,7 +19,7 @@ def test_documented_values_of_options_are_taken():
     read = read_compose({"services": {"a": service}}, name="demo", version="")
     assert read.request is not None
     asked = replace(read.request, hosts=("docker",))
-    assert draft(asked, offers(offer())).options == {
+    assert build_spec(asked, offers(offer())).options == {
         "pre_vote": True,
         "max_wals": 0,
         "auto_compaction_retention": "1.5h",

@@ -4,7 +4,12 @@ import codecs
 
 import pytest
 
-from clusters.core.compose.pasting import UNREADABLE, decode, plain, without_fences
+from clusters.core.compose.pasting import (
+    UNREADABLE,
+    decode,
+    normalize_text,
+    without_fences,
+)
 from clusters.core.errors import SpecError
 
 FILE = "services:\n  etcd:\n    image: etcd # größer\n"
@@ -42,7 +47,7 @@ def test_what_is_no_text_does_not_break_it(content):
 
 
 def test_line_ends_blanks_and_what_is_not_seen():
-    assert plain("a:\r\n\u00a0\u00a0b:\u202fc\rd\u200b: \ufeffe\u00ad") == (
+    assert normalize_text("a:\r\n\u00a0\u00a0b:\u202fc\rd\u200b: \ufeffe\u00ad") == (
         "a:\n  b: c\nd: e"
     )
 

@@ -1,6 +1,6 @@
 import pytest
 
-from clusters.core.compose.published import Published, read_port
+from clusters.core.compose.published import PublishedPort, read_port
 
 
 @pytest.mark.parametrize(
@@ -31,7 +31,7 @@ from clusters.core.compose.published import Published, read_port
 def test_every_way_to_publish_a_port_is_read(written, read):
     found = read_port(written)
     assert found == tuple(
-        Published(inside=inside, outside=outside, address=address)
+        PublishedPort(inside=inside, outside=outside, address=address)
         for inside, outside, address in read
     )
 

@@ -7,10 +7,10 @@ import pytest
 
 from clusters.core.capabilities import PROCESS_HOST
 from clusters.core.compose.reading import read_compose
-from clusters.core.drafting import draft
+from clusters.core.drafting import build_spec
 from clusters.core.identity import as_hex
 from clusters.core.request import DiscoveryRequest
-from clusters.queries.compose_text import read_text
+from clusters.queries.compose_text import load_compose
 from tests.builders import offer, offers
 
 FILES = Path(__file__).parents[2] / "data/compose"
@@ -18,7 +18,7 @@ FILES = Path(__file__).parents[2] / "data/compose"
 
 def read(name, **asked):
     text = (FILES / f"{name}.yml").read_text()
-    return read_compose(read_text(text), **{"name": "demo", "version": "", **asked})
+    return read_compose(load_compose(text), **{"name": "demo", "version": "", **asked})
 
 
 def read_services(services, **top):
@@ -54,7 +54,7 @@ def test_the_well_known_static_file_gives_just_its_cluster():
         "",
     )
     asked = replace(request, hosts=("docker",), accept=("release_corrupting",))
-    spec = draft(asked, offers(offer()))
+    spec = build_spec(asked, offers(offer()))
     assert [as_hex(spec.predicted_member_id(m)) for m in spec.members] == [
         "ade526d28b1f92f7",
         "d282ac2ce600c1ce",
@@ -734,7 +734,7 @@ def test_of_each_volume_it_is_said_what_becomes_of_it(volume, words):
 
 def test_as_processes_members_have_no_image_no_network_and_no_volume():
     text = (FILES / "static-official.yml").read_text()
-    shared = read_text(text)
+    shared = load_compose(text)
     shared["networks"] = {"etcd-net": {"external": True}}
     reading = read_compose(shared, name="demo", version="", capabilities=PROCESS_HOST)
     request = reading.request

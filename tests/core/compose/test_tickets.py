@@ -2,22 +2,27 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.compose.meeting import looks_fresh
+from clusters.core.compose.meeting import has_real_token
 from clusters.core.compose.reading import read_compose
 from clusters.core.compose.tickets import (
     TokenChoice,
     needs_renewal,
-    settle_subnet,
-    settle_token,
+    resolve_subnet,
+    resolve_token,
 )
-from clusters.core.request import NOWHERE, DiscoveryRequest, Places, StoreOffer
+from clusters.core.request import (
+    NO_DISCOVERY_RESOURCES,
+    DiscoveryRequest,
+    DiscoveryResources,
+    StoreCandidate,
+)
 from clusters.core.spec import HostKind
 
 HEX = "3e86b59982e49066c5d813af1c2e2579"
 V2_URL = "http://etcd-discovery:2379/v2/keys/discovery/own"
-STORES = Places(
+STORES = DiscoveryResources(
     stores={
-        "etcd-discovery": StoreOffer(
+        "etcd-discovery": StoreCandidate(
             name="etcd-discovery",
             protocol="v2",
             panel_url="http://127.0.0.1:23790",
@@ -25,7 +30,7 @@ STORES = Places(
             host_kind=HostKind.DOCKER,
             client_port=23790,
         ),
-        "beside": StoreOffer(
+        "beside": StoreCandidate(
             name="beside",
             protocol="v3",
             panel_url="http://s:2379",
@@ -55,7 +60,7 @@ def v3(endpoints="http://s:2379", token="t"):
     ],
 )
 def test_a_url_with_a_token_looks_fresh(url):
-    assert looks_fresh(url)
+    assert has_real_token(url)
 
 
 @pytest.mark.parametrize(
@@ -82,11 +87,11 @@ def test_a_url_with_a_token_looks_fresh(url):
     ],
 )
 def test_a_place_for_a_token_does_not_look_fresh(url):
-    assert not looks_fresh(url)
+    assert not has_real_token(url)
 
 
 def test_a_fresh_looking_url_is_kept():
-    request, problems = settle_token(
+    request, problems = resolve_token(
         read(f"--discovery={V2_URL}"), TokenChoice.KEEP, STORES
     )
     assert problems == ()
@@ -96,7 +101,7 @@ def test_a_fresh_looking_url_is_kept():
 def test_a_url_that_was_used_is_not_kept():
     reading = read(f"--discovery={V2_URL}")
     assert needs_renewal(reading, {V2_URL})
-    _, problems = settle_token(reading, TokenChoice.KEEP, STORES, {V2_URL})
+    _, problems = resolve_token(reading, TokenChoice.KEEP, STORES, {V2_URL})
     assert [(problem.field, problem.code) for problem in problems] == [
         ("discovery", "discovery_not_fresh")
     ]
@@ -105,8 +110,8 @@ def test_a_url_that_was_used_is_not_kept():
 def test_a_placeholder_is_not_kept_but_may_be_renewed():
     reading = read("--discovery=https://discovery.etcd.io/{uuid}")
     assert needs_renewal(reading)
-    assert settle_token(reading, TokenChoice.KEEP, STORES)[1]
-    request, problems = settle_token(reading, TokenChoice.RENEW, STORES)
+    assert resolve_token(reading, TokenChoice.KEEP, STORES)[1]
+    request, problems = resolve_token(reading, TokenChoice.RENEW, STORES)
     assert problems == ()
     assert (request.bootstrap, request.discovery) == (
         "discovery_public",
@@ -116,14 +121,14 @@ def test_a_placeholder_is_not_kept_but_may_be_renewed():
 
 def test_a_renewed_private_url_is_of_the_same_store():
     reading = read("--discovery=http://etcd-discovery:2379/v2/keys/discovery/${ID}")
-    request, problems = settle_token(reading, TokenChoice.RENEW, STORES)
+    request, problems = resolve_token(reading, TokenChoice.RENEW, STORES)
     assert problems == ()
     assert request.discovery == DiscoveryRequest(store="etcd-discovery")
 
 
 def test_a_renewed_private_url_of_nobody_is_of_whichever_store_fits():
     reading = read("--discovery=http://elsewhere:2379/v2/keys/discovery/x")
-    request, _ = settle_token(reading, TokenChoice.RENEW, STORES)
+    request, _ = resolve_token(reading, TokenChoice.RENEW, STORES)
     assert (request.bootstrap, request.discovery) == (
         "discovery_v2",
         DiscoveryRequest(),
@@ -131,20 +136,23 @@ def test_a_renewed_private_url_of_nobody_is_of_whichever_store_fits():
 
 
 def test_a_v3_token_is_kept_with_the_store_of_its_endpoint():
-    request, problems = settle_token(v3(), TokenChoice.KEEP, STORES)
+    request, problems = resolve_token(v3(), TokenChoice.KEEP, STORES)
     assert problems == ()
     assert request.discovery == DiscoveryRequest(token="t", store="beside")
 
 
 def test_a_v3_token_of_an_unknown_store_is_not_taken_to_another():
-    _, problems = settle_token(v3(), TokenChoice.KEEP, NOWHERE)
+    _, problems = resolve_token(v3(), TokenChoice.KEEP, NO_DISCOVERY_RESOURCES)
     assert [problem.code for problem in problems] == ["compose_store_unknown"]
     assert "http://s:2379 is not a discovery store" in str(problems[0].text)
 
 
 def test_a_static_file_has_no_token_to_settle():
     reading = read("--initial-cluster=a=http://a:2380")
-    assert settle_token(reading, TokenChoice.KEEP, NOWHERE) == (reading.request, ())
+    assert resolve_token(reading, TokenChoice.KEEP, NO_DISCOVERY_RESOURCES) == (
+        reading.request,
+        (),
+    )
     assert not needs_renewal(reading)
 
 
@@ -164,8 +172,8 @@ def srv(dns="managed"):
 
 
 def test_a_subnet_that_another_cluster_has_is_left_to_it():
-    lent = Places(subnets=("10.213.7.0/24",))
-    settled = settle_subnet(srv(), lent)
+    lent = DiscoveryResources(subnets=("10.213.7.0/24",))
+    settled = resolve_subnet(srv(), lent)
     assert settled.request.discovery == DiscoveryRequest(domain="a.test", dns="managed")
     assert str(settled.changed[-1].text) == (
         "Another cluster uses the subnet 10.213.7.0/24. The panel will choose a free "
@@ -174,11 +182,14 @@ def test_a_subnet_that_another_cluster_has_is_left_to_it():
 
 
 def test_a_subnet_stays_when_it_is_free_or_a_zone_of_ones_own_names_it():
-    lent = Places(subnets=("10.213.7.0/24",))
-    assert settle_subnet(srv(), NOWHERE) == srv()
-    assert settle_subnet(srv("external"), lent) == srv("external")
+    lent = DiscoveryResources(subnets=("10.213.7.0/24",))
+    assert resolve_subnet(srv(), NO_DISCOVERY_RESOURCES) == srv()
+    assert resolve_subnet(srv("external"), lent) == srv("external")
 
 
 def test_a_file_that_can_not_be_imported_has_nothing_to_settle():
     reading = replace(read(), request=None)
-    assert settle_token(reading, TokenChoice.RENEW, NOWHERE) == (None, ())
+    assert resolve_token(reading, TokenChoice.RENEW, NO_DISCOVERY_RESOURCES) == (
+        None,
+        (),
+    )

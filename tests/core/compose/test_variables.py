@@ -2,8 +2,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.compose.variables import fill
-from clusters.core.compose.writing import escaped
+from clusters.core.compose.variables import interpolate
+from clusters.core.compose.writing import escape_dollars
 
 
 @pytest.mark.parametrize(
@@ -24,7 +24,7 @@ from clusters.core.compose.writing import escaped
     ],
 )
 def test_defaults_take_the_place_of_variables(written, text):
-    filled = fill(written)
+    filled = interpolate(written)
     assert (filled.text, filled.missing, filled.is_invalid) == (text, (), False)
 
 
@@ -40,38 +40,38 @@ def test_defaults_take_the_place_of_variables(written, text):
     ],
 )
 def test_variables_without_a_default_are_missing(written, missing):
-    assert fill(written).missing == missing
+    assert interpolate(written).missing == missing
 
 
 def test_what_is_missing_stays_as_it_is_written():
-    assert fill("https://d/${TOKEN}").text == "https://d/${TOKEN}"
+    assert interpolate("https://d/${TOKEN}").text == "https://d/${TOKEN}"
 
 
 def test_which_defaults_were_taken_is_known():
-    assert fill("${A:-x${B-y}}").defaults == (("A", "xy"), ("B", "y"))
+    assert interpolate("${A:-x${B-y}}").defaults == (("A", "xy"), ("B", "y"))
 
 
 @pytest.mark.parametrize(
     "written", ["$", "a$ b", "${", "${}", "${A", "${1A}", "${A!x}", "${A:-${B}"]
 )
 def test_what_compose_would_refuse_is_wrong(written):
-    assert fill(written).is_invalid
-    assert fill(written).text == written
+    assert interpolate(written).is_invalid
+    assert interpolate(written).text == written
 
 
 @pytest.mark.parametrize(
     "written", ["${A:-" * 2000 + "}" * 2000, "${A:-" * 50_000, "$" * 100_001]
 )
 def test_hostile_depth_is_refused_at_once(written):
-    assert fill(written).is_invalid
+    assert interpolate(written).is_invalid
 
 
 @given(st.text())
 def test_escaped_words_are_read_as_they_were(words):
-    filled = fill(escaped(words))
+    filled = interpolate(escape_dollars(words))
     assert (filled.text, filled.missing, filled.is_invalid) == (words, (), False)
 
 
 @given(st.text(alphabet="${}A:-?+ x"))
 def test_no_text_breaks_it(words):
-    fill(words)
+    interpolate(words)

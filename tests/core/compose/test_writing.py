@@ -6,18 +6,23 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core.compose.reading import read_compose
-from clusters.core.compose.writing import compose_of
-from clusters.core.drafting import draft
+from clusters.core.compose.writing import export_compose
+from clusters.core.drafting import build_spec
 from clusters.core.errors import SpecError
-from clusters.core.meeting import Ticket
-from clusters.core.request import DiscoveryRequest, HostOffer, Places, StoreOffer
+from clusters.core.meeting import DiscoveryConfig
+from clusters.core.request import (
+    DiscoveryRequest,
+    DiscoveryResources,
+    HostCandidate,
+    StoreCandidate,
+)
 from clusters.core.spec import BootstrapMode, HostKind
-from clusters.queries.compose_text import read_text, write_text
+from clusters.queries.compose_text import dump_compose, load_compose
 from tests.builders import REPOSITORY, facts, offer, offers, processes, request, spec
 
-STORES = Places(
+STORES = DiscoveryResources(
     stores={
-        f"store-{protocol}": StoreOffer(
+        f"store-{protocol}": StoreCandidate(
             name=f"store-{protocol}",
             protocol=protocol,
             panel_url="http://127.0.0.1:23790",
@@ -33,19 +38,19 @@ ACCEPT = ("size_even", "published_beyond_loopback", "release_corrupting")
 
 def again(definition, there, places=STORES, repository=REPOSITORY):
     """The definition that comes of its own export, imported again."""
-    text = write_text(compose_of(definition, repository=repository))
+    text = dump_compose(export_compose(definition, repository=repository))
     reading = read_compose(
-        read_text(text), name=definition.name, version="", repository=repository
+        load_compose(text), name=definition.name, version="", repository=repository
     )
     assert reading.problems == ()
     assert reading.not_understood == ()
     hosts = tuple(there)
     asked = replace(reading.request, hosts=hosts, accept=ACCEPT)
-    return draft(asked, there, places)
+    return build_spec(asked, there, places)
 
 
 def test_a_service_has_the_command_the_ports_and_the_volume_of_its_member():
-    written = compose_of(spec(size=1, version="3.6.17"))
+    written = export_compose(spec(size=1, version="3.6.17"))
     assert written == {
         "name": "a",
         "services": {
@@ -87,33 +92,33 @@ def test_a_service_has_the_command_the_ports_and_the_volume_of_its_member():
 
 
 def test_an_existing_network_stays_that_one():
-    written = compose_of(spec(network="etcd-net"))
+    written = export_compose(spec(network="etcd-net"))
     assert written["networks"] == {"net": {"external": True, "name": "etcd-net"}}
 
 
 def test_no_container_has_a_fixed_name():
     """The panel's own may still be there, stopped, under theirs."""
-    services = compose_of(spec())["services"].values()
+    services = export_compose(spec())["services"].values()
     assert not any("container_name" in service for service in services)
 
 
 def test_a_file_of_one_host_has_the_members_of_that_host():
     definition = spec(offer("one"), offer("two"), network="overlay")
-    assert [*compose_of(definition, host="one")["services"]] == ["etcd1", "etcd3"]
+    assert [*export_compose(definition, host="one")["services"]] == ["etcd1", "etcd3"]
     peers = "--initial-cluster=etcd1=http://etcd1:2380,etcd2=http://etcd2:2380"
-    command = compose_of(definition, host="two")["services"]["etcd2"]["command"]
+    command = export_compose(definition, host="two")["services"]["etcd2"]["command"]
     assert any(word.startswith(peers) for word in command)
 
 
 def test_dollars_are_doubled_for_compose():
     definition = replace(spec(size=1), token="a$b")
-    command = compose_of(definition)["services"]["etcd1"]["command"]
+    command = export_compose(definition)["services"]["etcd1"]["command"]
     assert "--initial-cluster-token=a$$b" in command
 
 
 def test_no_text_of_the_file_is_a_variable_for_compose():
     """Compose looks at the panel's own block too, and refuses all for one `${`."""
-    written = compose_of(replace(spec(size=1), token="a${b"))
+    written = export_compose(replace(spec(size=1), token="a${b"))
     assert written["x-etcdpanel"]["token"] == "a$${b"
     reading = read_compose(written, name="a", version="")
     assert reading.request.cluster_token == "a${b"
@@ -124,9 +129,9 @@ def test_a_discovery_url_becomes_the_token_of_a_static_start():
     definition = replace(
         spec(size=1),
         bootstrap=BootstrapMode.DISCOVERY_V2,
-        ticket=Ticket(url=url, is_own=True),
+        ticket=DiscoveryConfig(url=url, is_own=True),
     )
-    written = compose_of(definition)
+    written = export_compose(definition)
     assert f"--initial-cluster-token={url}" in written["services"]["etcd1"]["command"]
     assert written["x-etcdpanel"] == {
         "bootstrap": "discovery_v2",
@@ -140,9 +145,9 @@ def test_a_member_by_srv_records_keeps_its_full_name_beside_a_short_host_name():
     definition = replace(
         spec(size=1),
         bootstrap=BootstrapMode.DNS_SRV,
-        ticket=Ticket(domain="example.test", dns="external"),
+        ticket=DiscoveryConfig(domain="example.test", dns="external"),
     )
-    service = compose_of(definition)["services"]["etcd1"]
+    service = export_compose(definition)["services"]["etcd1"]
     assert service["hostname"] == "etcd1"
     assert service["networks"] == {"net": {"aliases": ["etcd1", "etcd1.example.test"]}}
     assert (
@@ -152,7 +157,7 @@ def test_a_member_by_srv_records_keeps_its_full_name_beside_a_short_host_name():
 
 def test_a_proxy_is_told_of_the_members():
     definition = spec(size=1, extra_members=1, version="3.5.36")
-    command = compose_of(definition)["services"]["etcd2"]["command"]
+    command = export_compose(definition)["services"]["etcd2"]["command"]
     assert command[-2:] == [
         "--proxy=on",
         "--initial-cluster=etcd1=http://etcd1:2380",
@@ -160,7 +165,7 @@ def test_a_proxy_is_told_of_the_members():
 
 
 def test_processes_become_containers_on_the_network_of_the_host():
-    service = compose_of(spec(processes(), size=1))["services"]["etcd1"]
+    service = export_compose(spec(processes(), size=1))["services"]["etcd1"]
     assert service["network_mode"] == "host"
     assert "ports" not in service
     assert "--listen-client-urls=http://127.0.0.1:23791" in service["command"]
@@ -229,7 +234,7 @@ def requests(draw):
 @given(asked=requests())
 def test_an_exported_definition_imported_again_is_the_same(asked):
     there = offers(offer())
-    definition = draft(asked, there)
+    definition = build_spec(asked, there)
     assert again(definition, there) == definition
 
 
@@ -237,7 +242,7 @@ def test_an_exported_definition_imported_again_is_the_same(asked):
 def test_processes_imported_again_are_the_same(size, bind):
     there = offers(processes())
     asked = request(hosts=("local",), size=size, bind_address=bind, accept=ACCEPT)
-    definition = draft(asked, there)
+    definition = build_spec(asked, there)
     assert again(definition, there) == definition
 
 
@@ -251,7 +256,7 @@ def test_a_cluster_of_a_managed_store_is_asked_of_that_store_again():
             discovery=DiscoveryRequest(store=store),
             cluster_token="mine",
         )
-        definition = draft(asked, there, STORES)
+        definition = build_spec(asked, there, STORES)
         # As it is after it has formed: each attempt takes a token.
         token = {"url": "http://store-v2:2379/v2/keys/x/t", "token": "t"}
         ticket = replace(definition.ticket, **token)
@@ -271,8 +276,8 @@ def test_a_discovery_store_is_one_again(protocol, version):
         serves=protocol,
         volume="discovery_data",
     )
-    definition = draft(asked, there)
-    written = compose_of(definition)
+    definition = build_spec(asked, there)
+    written = export_compose(definition)
     service = written["services"]["etcd-discovery"]
     assert ("--enable-v2=true" in service["command"]) == (protocol == "v2")
     assert written["volumes"]["etcd-discovery-data"] == {"name": "discovery_data"}
@@ -293,12 +298,12 @@ def test_a_discovery_store_is_one_again(protocol, version):
     ],
 )
 def test_a_forged_note_is_refused_by_the_rules_or_means_nothing(note):
-    written = {**compose_of(spec(version="3.6.17"))}
+    written = {**export_compose(spec(version="3.6.17"))}
     written["x-etcdpanel"] = {"bootstrap": "static", **note}
     reading = read_compose(written, name="a", version="")
     there = offers(offer())
     with suppress(SpecError):
-        draft(replace(reading.request, hosts=("docker",)), there)
+        build_spec(replace(reading.request, hosts=("docker",)), there)
 
 
 def test_a_cluster_by_srv_records_is_the_same_again():
@@ -311,7 +316,7 @@ def test_a_cluster_by_srv_records_is_the_same_again():
         ),
     ):
         asked = request(bootstrap="dns_srv", discovery=discovery, version="3.7.4")
-        definition = draft(asked, there)
+        definition = build_spec(asked, there)
         assert again(definition, there) == definition
 
 
@@ -321,7 +326,7 @@ def test_the_other_names_of_a_member_are_its_own_again(asked):
     there = offers(offer())
     if asked:
         asked = {**asked, "discovery": DiscoveryRequest(domain="a.test")}
-    definition = draft(request(version="3.7.4", **asked), there)
+    definition = build_spec(request(version="3.7.4", **asked), there)
     known = tuple(
         replace(member, aliases=("db", f"db-{member.name}"))
         for member in definition.members
@@ -332,17 +337,19 @@ def test_the_other_names_of_a_member_are_its_own_again(asked):
 
 def test_a_note_of_the_panel_that_can_not_be_read_changes_nothing():
     for note in (None, "x", {"bootstrap": 3}, {"bootstrap": "static", "image": ["x"]}):
-        written = {**compose_of(spec()), "x-etcdpanel": note}
+        written = {**export_compose(spec()), "x-etcdpanel": note}
         reading = read_compose(written, name="a", version="")
         assert reading.request == replace(
-            read_compose(compose_of(spec()), name="a", version="").request
+            read_compose(export_compose(spec()), name="a", version="").request
         )
 
 
 def test_the_image_that_was_asked_for_counts_only_while_the_services_run_it():
-    there = {"docker": HostOffer(name="docker", kind=HostKind.DOCKER, facts=facts())}
+    there = {
+        "docker": HostCandidate(name="docker", kind=HostKind.DOCKER, facts=facts())
+    }
     asked = request(image="mine.local/etcd", version="3.6.17")
-    written = compose_of(draft(asked, there))
+    written = export_compose(build_spec(asked, there))
     reading = read_compose(written, name="a", version="")
     assert reading.request.image == "mine.local/etcd"
     for service in written["services"].values():
@@ -352,5 +359,5 @@ def test_the_image_that_was_asked_for_counts_only_while_the_services_run_it():
 
 def test_a_name_with_two_hyphens_in_a_row_is_a_label_and_stays():
     there = offers(offer())
-    definition = draft(request(size=1, member_names=("a--06",)), there)
+    definition = build_spec(request(size=1, member_names=("a--06",)), there)
     assert again(definition, there) == definition

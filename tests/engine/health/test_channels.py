@@ -3,7 +3,7 @@
 import psutil
 import pytest
 
-from clusters.core.login import Login
+from clusters.core.login import EtcdLogin
 from clusters.etcd.channels import CONNECTION_LOST, ChannelPool
 from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
 from tests.etcd.test_client import PATIENCE, turn_login_on
@@ -60,7 +60,7 @@ def test_a_restart_between_two_probes_is_reported_once(build, pool):
 
 def test_an_open_channel_follows_authentication_being_enabled(build, pool):
     site, (endpoint,) = build(1)
-    root = Login(user="root", password="x")
+    root = EtcdLogin(user="root", password="x")
     assert not pool.probe(endpoint, PATIENCE, root, None).wants_login
     turn_login_on(site.spec.members[0])
     report = pool.probe(endpoint, PATIENCE, root, None)

@@ -7,7 +7,7 @@ import pytest
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.core.reached import Reached
+from clusters.core.reached import RevisionWatermark
 from clusters.engine.health import claims, results
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.models import Cluster, Observation, StateTransition
@@ -29,7 +29,7 @@ def result(cluster, status="healthy", **facts):
         start=CheckStart.read(cluster),
         observation=Observation(cluster=cluster, status=status, facts=facts),
         members=tuple(Observation(member=m, status="started") for m in members),
-        reached=Reached(),
+        reached=RevisionWatermark(),
         space=None,
     )
 

@@ -162,7 +162,7 @@ def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
     cluster, world, monitor, monkeypatch
 ):
     monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
-    monkeypatch.setattr(fresh_check, "ring_cluster", lambda _: True)
+    monkeypatch.setattr(fresh_check, "enqueue_cluster_check", lambda _: True)
     monkeypatch.setattr(fresh_check, "REQUEST_SECONDS", 0.1)
     monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", PATIENCE)
     monkeypatch.setattr(claims, "MIN_INTERVAL_SECONDS", 3600)

@@ -15,7 +15,7 @@ from clusters.engine import failpoints, run, sweep
 from clusters.engine.runner import StepRunner
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
-from clusters.models.operation import Kind
+from clusters.models.operation import OperationKind
 from tests.engine.conftest import ASKER
 from tests.engine.failpoint_runs import IMAGES, in_a_child, status_of
 from tests.promises.journals.stored import dump, outcome
@@ -42,11 +42,11 @@ class Requests:
 
     def done(self, operation):
         assert self._finish(operation).state == "succeeded"
-        sweep.look_at_clusters()
+        sweep.check_clusters()
 
     def change(self, kind):
-        sweep.look_at_clusters()
-        wish = queries.Wish(kind=kind, **WISHES.get(kind, {}))
+        sweep.check_clusters()
+        wish = queries.ChangeRequest(kind=kind, **WISHES.get(kind, {}))
         return actions.change_members(
             ASKER, "a", wish, accept=["size_even"], confirm=wish.member
         )
@@ -59,7 +59,7 @@ class Requests:
 
     def repair(self):
         self.world.remove("a-etcd2")
-        sweep.look_at_clusters()
+        sweep.check_clusters()
         return Operation.objects.get(kind="repair")
 
     def replace(self):
@@ -69,7 +69,7 @@ class Requests:
         self.done(self.replace())
         (old,) = Cluster.objects.get().old_data
         Cluster.objects.update(old_data=[old | {"since": "2020-01-01T00:00:00+00:00"}])
-        sweep.look_at_clusters()
+        sweep.check_clusters()
         return Operation.objects.get(kind="clean_up")
 
     def align(self):
@@ -94,7 +94,7 @@ class Requests:
         return Snapshot.objects.get().pk
 
     def prove(self):
-        return actions.prove_snapshot(ASKER, self.taken())
+        return actions.verify_snapshot(ASKER, self.taken())
 
     def restore(self):
         return actions.restore_in_place(ASKER, self.taken(), confirm="a")
@@ -109,7 +109,7 @@ class Requests:
     def recover(self):
         for thing in ("a-etcd1", "a-etcd1-data", "a-etcd2", "a-etcd2-data"):
             self.world.remove(thing)
-        sweep.look_at_clusters()
+        sweep.check_clusters()
         return actions.recover_cluster(ASKER, "a", confirm="a")
 
 
@@ -123,7 +123,7 @@ def journals():
 
 @pytest.fixture
 def planned(case, server, world, create, finish, monkeypatch):
-    monkeypatch.setattr(sweep, "ENGINE_PATIENCE", timedelta(0))
+    monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
     server.record()
     for image in IMAGES:
         world.offer_image(image)
@@ -132,7 +132,7 @@ def planned(case, server, world, create, finish, monkeypatch):
     operation = requests.ask(case)
     with monkeypatch.context() as patch:
         patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
-        run.advance(operation.pk)
+        run.advance_operation(operation.pk)
     return operation
 
 
@@ -147,7 +147,7 @@ def kill_halfway(operation, finish):
     Operation.objects.filter(pk=operation.pk).update(owner="", lease_until=None)
 
 
-@pytest.mark.parametrize("case", [*Kind.values, "restore_as_new", "undo"])
+@pytest.mark.parametrize("case", [*OperationKind.values, "restore_as_new", "undo"])
 def test_record(case, planned, journals, server, finish, tmp_path):
     moments = {"planned": dump(planned, server, tmp_path)}
     kill_halfway(planned, finish)
