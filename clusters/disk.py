@@ -21,11 +21,13 @@ def translate_os_errors(root: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        place = str(error.filename or root)
-        why = error.strerror or str(error)
+        path = str(error.filename or root)
+        reason = error.strerror or str(error)
         code, advice = _ERRNO_ADVICE.get(error.errno or 0, ("host_refused", NOTHING))
         raise BackendError(
-            say("{path}: {why}.", path=place, why=quote(why)), code=code, advice=advice
+            say("{path}: {why}.", path=path, why=quote(reason)),
+            code=code,
+            advice=advice,
         ) from error
 
 
@@ -60,17 +62,17 @@ def read_json(path: Path) -> dict[str, Any]:
 
 def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None:
     """Replace a file whole. `durable` means that it must outlive a power cut."""
-    draft = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
+    temp_path = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
     try:
-        with draft.open("x") as file:
+        with temp_path.open("x") as file:
             json.dump(content, file)
             if durable:
                 file.flush()
                 os.fsync(file.fileno())
-        draft.replace(path)
+        temp_path.replace(path)
     except OSError:
         with suppress(OSError):
-            draft.unlink()
+            temp_path.unlink()
         raise
 
 

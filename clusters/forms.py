@@ -32,17 +32,17 @@ class NameList(forms.CharField):
     """Names with commas or blanks between them."""
 
     def clean(self, value: Any) -> tuple[str, ...]:
-        written = super().clean(value)
-        return tuple(word for word in _SEPARATORS.split(written) if word)
+        raw = super().clean(value)
+        return tuple(word for word in _SEPARATORS.split(raw) if word)
 
 
 class AliasList(forms.CharField):
     """Further names of members: `etcd1=store, etcd2=kv`."""
 
     def clean(self, value: Any) -> dict[str, tuple[str, ...]]:
-        written = super().clean(value)
+        raw = super().clean(value)
         names: dict[str, tuple[str, ...]] = {}
-        for pair in filter(None, _SEPARATORS.split(written)):
+        for pair in filter(None, _SEPARATORS.split(raw)):
             member, given, alias = pair.partition("=")
             if not given:
                 text = _("“{word}”: write them as etcd1=store, etcd2=kv.")
@@ -57,8 +57,8 @@ class LabelList(forms.CharField):
     widget = forms.Textarea
 
     def clean(self, value: Any) -> dict[str, str]:
-        written = super().clean(value)
-        pairs = [line.partition("=") for line in written.splitlines() if line.strip()]
+        raw = super().clean(value)
+        pairs = [line.partition("=") for line in raw.splitlines() if line.strip()]
         return {name.strip(): text.strip() for name, _equals, text in pairs}
 
 
@@ -66,11 +66,11 @@ class PortList(forms.CharField):
     """Ports with commas or blanks between them; `23791-23793` is three of them."""
 
     def clean(self, value: Any) -> tuple[int, ...]:
-        written = super().clean(value)
-        words = [word for word in _SEPARATORS.split(written) if word]
+        raw = super().clean(value)
+        words = [word for word in _SEPARATORS.split(raw) if word]
         ports = tuple(port for word in words for port in _parse_ports(word))
         if len(ports) > _MAX_PORTS:
-            raise forms.ValidationError(_invalid_port_message(written))
+            raise forms.ValidationError(_invalid_port_message(raw))
         return ports
 
 

@@ -73,8 +73,8 @@ def watch_cluster(cluster_id: str) -> None:
 def watch_snapshots() -> None:
     """Follow what lies in the folder of snapshots, and what people decided about it."""
     _maintain_snapshots()
-    for place_id in places.get_due_destinations():
-        visit_place.delay(place_id)
+    for destination_id in places.get_due_destinations():
+        visit_place.delay(destination_id)
 
 
 @shared_task
@@ -175,14 +175,14 @@ def reconcile(
     (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
     watch_stores.observe_stores()
     _maintain_snapshots()
-    for place_id in places.get_due_destinations():
+    for destination_id in places.get_due_destinations():
         if not wiring.get_snapshot_catalog().is_usable():
             break
         if background_copies:
-            copy_process.start_sync_process(place_id, os.getpid())
+            copy_process.start_sync_process(destination_id, os.getpid())
             continue
         places.sync_destination(
-            place_id,
+            destination_id,
             wiring.get_snapshot_catalog(),
             lambda: is_asked_to_end() or has_work(),
         )

@@ -162,12 +162,12 @@ class Listener:
     def subscribe(self, operation_id: str) -> Iterator[Subscription]:
         """Hear of an operation while the context lasts."""
         self._listen()
-        watch = Subscription()
-        self._subscriptions.setdefault(operation_id, set()).add(watch)
+        subscription = Subscription()
+        self._subscriptions.setdefault(operation_id, set()).add(subscription)
         try:
-            yield watch
+            yield subscription
         finally:
-            self._subscriptions[operation_id].discard(watch)
+            self._subscriptions[operation_id].discard(subscription)
             if not self._subscriptions[operation_id]:
                 del self._subscriptions[operation_id]
 
@@ -198,27 +198,27 @@ class Listener:
             socket_connect_timeout=TIMEOUT,
             retry=AsyncRetry(NoBackoff(), 0),  # a gap must be noticed, not mended
         )
-        async with client, client.pubsub() as ear:
-            await ear.subscribe(CHANNEL)
+        async with client, client.pubsub() as pubsub:
+            await pubsub.subscribe(CHANNEL)
             while True:
-                message = await self._next(ear)
+                message = await self._next(pubsub)
                 if message["type"] == "message":
                     self._notify(message["data"].decode())
                 elif message["type"] == "subscribe":
                     self.is_connected = True
                     self._notify(*self._subscriptions)
 
-    async def _next(self, ear: PubSub) -> dict[str, Any]:
+    async def _next(self, pubsub: PubSub) -> dict[str, Any]:
         """The next message; an error when even a question is not answered."""
-        message = await ear.get_message(timeout=PING_AFTER_SECONDS)
+        message = await pubsub.get_message(timeout=PING_AFTER_SECONDS)
         if message is None:
-            await ear.ping()
-            message = await ear.get_message(timeout=PING_AFTER_SECONDS)
+            await pubsub.ping()
+            message = await pubsub.get_message(timeout=PING_AFTER_SECONDS)
         if message is None:
             raise Lost("no answer")
         return dict(message)
 
     def _notify(self, *operation_ids: str) -> None:
         for operation_id in operation_ids:
-            for watch in self._subscriptions.get(operation_id, ()):
-                watch.notify()
+            for subscription in self._subscriptions.get(operation_id, ()):
+                subscription.notify()

@@ -16,6 +16,11 @@ def hosts_for_bind(bind: str) -> list[str]:
     """
     if bind not in WILDCARD_ADDRESSES:
         return [*LOOPBACK, f"[{bind}]" if ":" in bind else bind]
-    cards = psutil.net_if_addrs().values()
-    own = [a.address for card in cards for a in card if a.family == socket.AF_INET]
-    return [*LOOPBACK, socket.gethostname(), *own]
+    interfaces = psutil.net_if_addrs().values()
+    local_addresses = [
+        a.address
+        for interface in interfaces
+        for a in interface
+        if a.family == socket.AF_INET
+    ]
+    return [*LOOPBACK, socket.gethostname(), *local_addresses]

@@ -51,13 +51,13 @@ class BodyLimitMiddleware:
             await _send_too_large(scope, send)
 
     def _limit_receive(self, receive: Receive) -> Receive:
-        came = 0
+        received = 0
 
         async def counted() -> Message:
-            nonlocal came
+            nonlocal received
             message = await receive()
-            came += len(message.get("body", b""))
-            if came > self.limit:
+            received += len(message.get("body", b""))
+            if received > self.limit:
                 raise BodyTooLargeError
             return message
 
@@ -72,13 +72,16 @@ def _content_length(scope: dict[str, Any]) -> int:
 
 async def _send_too_large(scope: dict[str, Any], send: Send) -> None:
     """In the words of REST, but for browsers: they would offer those as a download."""
-    content, kind = json.dumps(TOO_LARGE_PROBLEM).encode(), b"application/problem+json"
+    content, content_type = (
+        json.dumps(TOO_LARGE_PROBLEM).encode(),
+        b"application/problem+json",
+    )
     if any(
-        name == b"accept" and b"text/html" in said for name, said in scope["headers"]
+        name == b"accept" and b"text/html" in value for name, value in scope["headers"]
     ):
-        content, kind = str(TOO_LARGE_PROBLEM["detail"]).encode(), b"text/plain"
+        content, content_type = str(TOO_LARGE_PROBLEM["detail"]).encode(), b"text/plain"
     headers = [
-        (b"content-type", kind),
+        (b"content-type", content_type),
         (b"content-length", str(len(content)).encode()),
         (b"cache-control", b"no-store"),
         (b"connection", b"close"),

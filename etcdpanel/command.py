@@ -17,39 +17,39 @@ HELP_ARGUMENTS: tuple[list[str], ...] = ([], ["help"], ["--help"], ["-h"])
 
 def main() -> int:
     ignore_broken_pipes()
-    program, *words = sys.argv
+    program, *args = sys.argv
     # `help run` is `run --help`.
-    if words[:1] == ["help"] and hyphenate(words[1:2]) in LAUNCHER_COMMANDS:
-        words = [words[1], "--help"]
-    if hyphenate(words[:1]) in LAUNCHER_COMMANDS:
+    if args[:1] == ["help"] and hyphenate(args[1:2]) in LAUNCHER_COMMANDS:
+        args = [args[1], "--help"]
+    if hyphenate(args[:1]) in LAUNCHER_COMMANDS:
         from etcdpanel.up.__main__ import main as launch
 
-        return launch(words)
+        return launch(args)
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     name = "manage.py" if Path(program).name == "manage.py" else "etcdpanel"
     # A shell that completes words asks Django, which knows them all.
     if "DJANGO_AUTO_COMPLETE" not in os.environ and (
-        told := get_help_or_version(name, words)
+        output := get_help_or_version(name, args)
     ):
-        sys.stdout.write(told)
+        sys.stdout.write(output)
         return 0
     from etcdpanel.utility import execute
 
-    return execute([name, *words])
+    return execute([name, *args])
 
 
-def hyphenate(words: list[str]) -> str:
-    return "".join(words).replace("_", "-")
+def hyphenate(args: list[str]) -> str:
+    return "".join(args).replace("_", "-")
 
 
-def get_help_or_version(name: str, words: list[str]) -> str:
+def get_help_or_version(name: str, args: list[str]) -> str:
     """What is answered without Django, if it is that; so it works with any setting."""
-    if words in HELP_ARGUMENTS:
+    if args in HELP_ARGUMENTS:
         from etcdpanel.overview import render_help
 
         return render_help(name)
     # `manage.py --version` is Django's version, as ever.
-    if words == ["--version"] and name == "etcdpanel":
+    if args == ["--version"] and name == "etcdpanel":
         from importlib.metadata import version
 
         python = platform.python_version()

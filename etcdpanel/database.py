@@ -24,10 +24,10 @@ def from_url(url: str) -> dict[str, object]:
         )
     # A worker that is frozen in the middle of a write keeps rows from others: its
     # session is ended, which gives them back; when it thaws, its lease is lost.
-    given = config.get("OPTIONS")
+    url_options = config.get("OPTIONS")
     options = {
         "options": IDLE_TRANSACTION_OPTION,
-        **(given if isinstance(given, dict) else {}),
+        **(url_options if isinstance(url_options, dict) else {}),
     }
     # Each ASGI request has a thread of its own, so a kept connection would never
     # be found again. One that outlived a restart of the database is replaced.

@@ -28,29 +28,29 @@ class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run tim
 
     def wait_for_soft_shutdown(self) -> None:
         _shared_state[_SHUTDOWN_FLAG] = True
-        give_up = time.monotonic() + app.conf.worker_soft_shutdown_timeout
-        while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < give_up:
+        deadline = time.monotonic() + app.conf.worker_soft_shutdown_timeout
+        while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < deadline:
             _NEVER.wait(_POLL_SECONDS)
 
 
-def _set_busy(*, at_work: bool) -> None:
+def _set_busy(*, busy: bool) -> None:
     index = getattr(current_process(), "index", None)
     if index is not None:  # a child of the pool
-        _shared_state[_SHUTDOWN_FLAG + 1 + index] = at_work
+        _shared_state[_SHUTDOWN_FLAG + 1 + index] = busy
 
 
 @worker_process_init.connect(weak=False)
 def _init_child(**_: Any) -> None:
     """In each child; one that took a killed one's place is not at work yet."""
-    _set_busy(at_work=False)
+    _set_busy(busy=False)
     shutdown.set_stop_check(lambda: bool(_shared_state[_SHUTDOWN_FLAG]))
 
 
 @task_prerun.connect(weak=False)
 def _begin_task(**_: Any) -> None:
-    _set_busy(at_work=True)
+    _set_busy(busy=True)
 
 
 @task_postrun.connect(weak=False)
 def _end_task(**_: Any) -> None:
-    _set_busy(at_work=False)
+    _set_busy(busy=False)

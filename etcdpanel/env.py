@@ -43,18 +43,20 @@ def boolean(name: str, *, default: bool) -> bool:
     return value == "True"
 
 
-def integer(name: str, *, default: int, least: int, most: int) -> int:
+def integer(name: str, *, default: int, least: int, maximum: int) -> int:
     value = text(name, default=str(default))
     number = int(value) if value.isascii() and value.isdigit() else None
-    if number is None or not least <= number <= most:
-        raise_invalid(f"{name} must be a number from {least} to {most}, not {value!r}")
+    if number is None or not least <= number <= maximum:
+        raise_invalid(
+            f"{name} must be a number from {least} to {maximum}, not {value!r}"
+        )
     return number
 
 
-def choice(name: str, *, default: str, among: tuple[str, ...]) -> str:
+def choice(name: str, *, default: str, choices: tuple[str, ...]) -> str:
     value = text(name, default=default)
-    if value not in among:
-        raise_invalid(f"{name} must be one of {', '.join(among)}, not {value!r}")
+    if value not in choices:
+        raise_invalid(f"{name} must be one of {', '.join(choices)}, not {value!r}")
     return value
 
 

@@ -80,14 +80,14 @@ def from_environment() -> Home:
 def write_private(path: Path, content: str) -> None:
     """Replace a file that only its owner may read, never half-written."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    draft = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(content)
-        draft.replace(path)
+        temporary.replace(path)
     finally:  # a full disk leaves none either
-        draft.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
 
 
 def get_or_create_secret(path: Path) -> str:
@@ -97,12 +97,12 @@ def get_or_create_secret(path: Path) -> str:
     fails when another was first, and then all read the first one's.
     """
     if not path.exists():
-        draft = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
-        write_private(draft, secrets.token_urlsafe(48))
+        temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
+        write_private(temporary, secrets.token_urlsafe(48))
         try:
-            os.link(draft, path)
+            os.link(temporary, path)
         except FileExistsError:
             pass
         finally:
-            draft.unlink()
+            temporary.unlink()
     return path.read_text(encoding="utf-8").strip()

@@ -22,9 +22,11 @@ def default_home() -> Path:
         return ROOT / "var"
     if sys.platform == "darwin":
         return Path.home() / "Library/Application Support/etcdpanel"
-    named = Path(os.environ.get("XDG_DATA_HOME", ""))
+    xdg_data_home = Path(os.environ.get("XDG_DATA_HOME", ""))
     # The specification ignores a relative one.
-    data = named if named.is_absolute() else Path.home() / ".local/share"
+    data = (
+        xdg_data_home if xdg_data_home.is_absolute() else Path.home() / ".local/share"
+    )
     return data / "etcdpanel"
 
 

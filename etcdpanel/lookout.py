@@ -95,9 +95,9 @@ class WorkPoller:
         elif time.monotonic() - self._overdue_since > PICKUP_TIMEOUT_SECONDS:
             self._fallback.start()
 
-    def _run_safely(self, look: Callable[[], None]) -> None:
+    def _run_safely(self, poll: Callable[[], None]) -> None:
         try:
-            run_without_forking(look)
+            run_without_forking(poll)
         except DatabaseFault as error:
             log.warning("Could not read the database: %s", error)
         except OperationalError as error:
@@ -105,11 +105,11 @@ class WorkPoller:
             self._fallback.start()
 
 
-def run_without_forking(look: Callable[[], None]) -> None:
+def run_without_forking(poll: Callable[[], None]) -> None:
     """While no process is forked; afterwards the database is closed."""
     with _fork_lock:
         try:
-            look()
+            poll()
         finally:
             connection.close()
 
@@ -156,8 +156,8 @@ def is_busy(processes: int) -> bool:
 
 def is_broker_reachable() -> bool:
     try:
-        with app.connection_for_write() as wire:
-            wire.ensure_connection(max_retries=0, timeout=1)
+        with app.connection_for_write() as broker_connection:
+            broker_connection.ensure_connection(max_retries=0, timeout=1)
     except (OperationalError, OSError):
         return False
     return True

@@ -17,9 +17,9 @@ CLUSTERS_DIR = ROOT / "clusters"
 NAME_COLUMN_WIDTH = 24
 
 
-def _(words: str) -> str:
+def _(message: str) -> str:
     """Mark a sentence for translators."""
-    return words
+    return message
 
 
 PANEL_COMMANDS = {
@@ -89,8 +89,8 @@ def group_by_subject() -> dict[str, dict[str, str]]:
 
 
 def get_subject(name: str) -> str:
-    words = set(name.split("-"))
-    known = (subject for subject, own in SUBJECTS.items() if own & words)
+    message = set(name.split("-"))
+    known = (subject for subject, own in SUBJECTS.items() if own & message)
     return next(known, _("Other commands"))
 
 
@@ -114,9 +114,9 @@ def parse_summary(source: str) -> str:
         match node:
             case ast.Assign(
                 targets=[ast.Name(id="help")],
-                value=ast.Call(args=[ast.Constant(value=str(words))]),
+                value=ast.Call(args=[ast.Constant(value=str(message))]),
             ):
-                return words
+                return message
             case _:
                 pass
     return ""
@@ -125,8 +125,8 @@ def parse_summary(source: str) -> str:
 def get_translator() -> Callable[[str], str]:
     """Into the language of the shell, as the commands themselves speak it."""
     names = ("LC_ALL", "LC_MESSAGES", "LANG")
-    named = next(filter(None, map(os.environ.get, names)), "")
-    languages = ["zh_Hans"] if named.lower().startswith("zh") else []
+    locale_name = next(filter(None, map(os.environ.get, names)), "")
+    languages = ["zh_Hans"] if locale_name.lower().startswith("zh") else []
     return catalogues.translation(
         "django", CLUSTERS_DIR / "locale", languages, fallback=True
     ).gettext

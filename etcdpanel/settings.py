@@ -16,7 +16,7 @@ __all__ = ["celery_app"]
 BASE_DIR = home.ROOT
 HOME = home.from_environment()
 HTTPS = env.boolean("ETCDPANEL_HTTPS", default=False)
-PORT = env.integer("ETCDPANEL_PORT", default=8000, least=1, most=65535)
+PORT = env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535)
 BIND = env.text("ETCDPANEL_BIND", default="127.0.0.1")
 DEBUG = env.boolean("ETCDPANEL_DEBUG", default=False)
 
@@ -34,16 +34,16 @@ PANEL_ETCD_RELEASES = env.address(
     default="https://github.com/etcd-io/etcd/releases/download",
 )
 PANEL_LEASE_SECONDS = env.integer(
-    "ETCDPANEL_LEASE_SECONDS", default=30, least=2, most=3600
+    "ETCDPANEL_LEASE_SECONDS", default=30, least=2, maximum=3600
 )
 PANEL_BOOTSTRAP_SECONDS = env.integer(
-    "ETCDPANEL_BOOTSTRAP_SECONDS", default=60, least=1, most=3600
+    "ETCDPANEL_BOOTSTRAP_SECONDS", default=60, least=1, maximum=3600
 )
 PANEL_WORKER_THREADS = env.integer(
-    "ETCDPANEL_WORKER_THREADS", default=8, least=1, most=64
+    "ETCDPANEL_WORKER_THREADS", default=8, least=1, maximum=64
 )
 PANEL_SNAPSHOTS_GB = env.integer(
-    "ETCDPANEL_SNAPSHOTS_GB", default=20, least=1, most=1_000_000
+    "ETCDPANEL_SNAPSHOTS_GB", default=20, least=1, maximum=1_000_000
 )
 PANEL_MEMORY_SOCKET = ""  # the pretended world's; only tests set it
 
@@ -194,7 +194,7 @@ SECURE_SSL_REDIRECT = HTTPS
 SECURE_REDIRECT_EXEMPT = [r"^healthz$"]
 # It holds for all that the machine serves; names below it are promised when asked.
 _HSTS_LEVELS = ("off", "host", "subdomains", "preload")
-HSTS = env.choice("ETCDPANEL_HSTS", default="host", among=_HSTS_LEVELS)
+HSTS = env.choice("ETCDPANEL_HSTS", default="host", choices=_HSTS_LEVELS)
 SECURE_HSTS_SECONDS = 365 * 24 * 3600 if HTTPS and HSTS != "off" else 0
 SECURE_HSTS_PRELOAD = HSTS == "preload"
 SECURE_HSTS_INCLUDE_SUBDOMAINS = SECURE_HSTS_PRELOAD or HSTS == "subdomains"
@@ -248,5 +248,5 @@ SPECTACULAR_SETTINGS = {
 
 _LEVELS = ("DEBUG", "INFO", "WARNING", "ERROR")
 LOGGING = logs.build_config(
-    env.choice("ETCDPANEL_LOG_LEVEL", default="INFO", among=_LEVELS)
+    env.choice("ETCDPANEL_LOG_LEVEL", default="INFO", choices=_LEVELS)
 )

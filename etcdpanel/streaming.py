@@ -24,10 +24,10 @@ LINGER_SECONDS = 5.0
 class StreamedBody:
     """Read in the thread of a view; the server takes no more than that asks for."""
 
-    def __init__(self, receive: Receive, most_at_once: int) -> None:
+    def __init__(self, receive: Receive, max_read_bytes: int) -> None:
         self.is_finished = False
         self._receive = receive
-        self._max_read_bytes = most_at_once
+        self._max_read_bytes = max_read_bytes
         self._loop = asyncio.get_running_loop()
         self._buffer = b""
 
@@ -37,8 +37,8 @@ class StreamedBody:
             return self._read_all()
         while not self._buffer and not self.is_finished:
             self._buffer = self._next_chunk()
-        piece, self._buffer = self._buffer[:size], self._buffer[size:]
-        return piece
+        chunk, self._buffer = self._buffer[:size], self._buffer[size:]
+        return chunk
 
     def readline(self) -> bytes:
         """A line, or as much of it as came at once: so Django reads what follows."""
@@ -50,19 +50,19 @@ class StreamedBody:
         """There is nothing to close: what is left is nobody's."""
 
     def _read_all(self) -> bytes:
-        whole = b""
-        while piece := self.read(self._max_read_bytes):
-            whole += piece
-            if len(whole) > self._max_read_bytes:
+        content = b""
+        while chunk := self.read(self._max_read_bytes):
+            content += chunk
+            if len(content) > self._max_read_bytes:
                 raise RequestDataTooBig
-        return whole
+        return content
 
     def _next_chunk(self) -> bytes:
-        asked = asyncio.run_coroutine_threadsafe(self._receive_chunk(), self._loop)
+        future = asyncio.run_coroutine_threadsafe(self._receive_chunk(), self._loop)
         try:
-            return asked.result(READ_TIMEOUT_SECONDS)
+            return future.result(READ_TIMEOUT_SECONDS)
         except TimeoutError:
-            asked.cancel()
+            future.cancel()
             raise
 
     async def _receive_chunk(self) -> bytes:
@@ -94,12 +94,12 @@ class StreamedBodyMiddleware:
     """Lets Django read what is sent to some addresses; `fallback` has the rest."""
 
     def __init__(
-        self, app: App, otherwise: App, paths: Collection[str], most_at_once: int
+        self, app: App, fallback: App, paths: Collection[str], max_read_bytes: int
     ) -> None:
         self.app = app
-        self.fallback = otherwise
+        self.fallback = fallback
         self.paths = paths
-        self.max_read_bytes = most_at_once
+        self.max_read_bytes = max_read_bytes
 
     async def __call__(
         self, scope: dict[str, Any], receive: Receive, send: Send
@@ -128,13 +128,13 @@ class StreamedBodyMiddleware:
 
 def _empty_receive() -> Receive:
     """What Django hears: an empty body, and nothing more until it has answered."""
-    was_told = False
+    sent_body = False
 
     async def receive() -> Message:
-        nonlocal was_told
-        if was_told:
+        nonlocal sent_body
+        if sent_body:
             await asyncio.Event().wait()
-        was_told = True
+        sent_body = True
         return {"type": "http.request"}
 
     return receive

@@ -29,27 +29,27 @@ class PanelManagementUtility(ManagementUtility):
         lines = super().main_help_text(commands_only).split("\n")
         return "\n".join(line for line in lines if line.strip() not in OLD_COMMANDS)
 
-    def exit_unknown_command(self, typed: str) -> NoReturn:
+    def exit_unknown_command(self, command: str) -> NoReturn:
         current = get_commands().keys() - OLD_COMMANDS.keys()
         names = [*LAUNCHER_COMMANDS, *(name.replace("_", "-") for name in current)]
-        print_error(f"Unknown command: {typed}")
-        if found := suggest_commands(typed.replace("_", "-"), sorted(names)):
+        print_error(f"Unknown command: {command}")
+        if found := suggest_commands(command.replace("_", "-"), sorted(names)):
             print_error(f"Did you mean {' or '.join(found)}?")
         print_error(f"All commands: {self.prog_name} help")
         sys.exit(1)
 
 
-def suggest_commands(typed: str, names: list[str]) -> list[str]:
+def suggest_commands(command: str, names: list[str]) -> list[str]:
     """The nearest name, or those that contain the word."""
-    if nearest := get_close_matches(typed, names, n=1):
+    if nearest := get_close_matches(command, names, n=1):
         return nearest
-    return [name for name in names if typed in name.split("-")][:MAX_SUGGESTIONS]
+    return [name for name in names if command in name.split("-")][:MAX_SUGGESTIONS]
 
 
-def execute(words: list[str]) -> int:
+def execute(argv: list[str]) -> int:
     """Run one; a wrong setting is told in one sentence, without a traceback."""
     try:
-        PanelManagementUtility(words).execute()
+        PanelManagementUtility(argv).execute()
     except ImproperlyConfigured as error:
         print_error(str(error))
         return 1

@@ -57,7 +57,9 @@ def main() -> int:
     from etcdpanel.ending import Worker
 
     app.steps["worker"].add(WorkPollerStep)
-    processes = env.integer("ETCDPANEL_WORKER_PROCESSES", default=2, least=1, most=64)
+    processes = env.integer(
+        "ETCDPANEL_WORKER_PROCESSES", default=2, least=1, maximum=64
+    )
     worker = Worker(
         pool_cls="prefork",
         concurrency=processes,

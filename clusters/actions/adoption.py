@@ -28,13 +28,13 @@ _MEMBER_FIELDS = (
 )
 
 
-def adopt_members(asker: Actor, name: str, *, fingerprint: str = "") -> Cluster:
+def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
     """Store the members, volumes, IDs, version and options found at the last check.
 
     No member is touched. `fingerprint` identifies the differences that the user saw;
     ConflictError if they have changed since.
     """
-    authorize(asker)
+    authorize(actor)
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().get(pk=find_cluster(name).pk)
         outdated = _get_confirmed_differences(cluster, fingerprint)

@@ -43,22 +43,22 @@ class AccessLevel(StrEnum):
     MANAGE_USERS = "manage_users"
 
 
-def authorize(asker: Actor, right: AccessLevel = AccessLevel.CHANGE) -> None:
+def authorize(actor: Actor, level: AccessLevel = AccessLevel.CHANGE) -> None:
     """The one place that decides who may ask; the shell and the panel always may.
 
     `LOOK` is for what only reads, however much it costs: checks, previews, dry runs.
     """
-    if asker.user is None:
+    if actor.user is None:
         return
-    if not asker.user.is_active:
+    if not actor.user.is_active:
         raise PanelError(say("Log in to do this."), code="not_allowed")
-    if right == AccessLevel.CHANGE and is_viewer(asker.user):
+    if level == AccessLevel.CHANGE and is_viewer(actor.user):
         raise PanelError(
             say("Your account has the Viewer role and cannot make changes."),
             code="only_looks",
             advice=say("Ask an admin for the Operator role."),
         )
-    if right == AccessLevel.MANAGE_USERS and not asker.user.is_superuser:
+    if level == AccessLevel.MANAGE_USERS and not actor.user.is_superuser:
         raise PanelError(
             say("Only an admin can manage users."), code="superuser_needed"
         )
@@ -69,12 +69,12 @@ def hash_request(kind: OperationKind, request: Mapping[str, Any]) -> str:
     return hashlib.sha256(canonical.encode()).hexdigest()
 
 
-def find_by_idempotency_key(asker: Actor, digest: str) -> Operation | None:
+def find_by_idempotency_key(actor: Actor, digest: str) -> Operation | None:
     """The operation that this key already made; an error when it made another."""
-    if not asker.key:
+    if not actor.key:
         return None
     found = Operation.objects.filter(
-        actor_name=asker.name, idempotency_key=asker.key
+        actor_name=actor.name, idempotency_key=actor.key
     ).first()
     if found is not None and found.request_hash != digest:
         raise key_reused_error()
@@ -90,10 +90,10 @@ def key_reused_error() -> IdempotencyError:
 
 
 def run_idempotent(
-    asker: Actor,
+    actor: Actor,
     kind: OperationKind,
     request: Mapping[str, Any],
-    ask: Callable[[], Operation],
+    submit: Callable[[], Operation],
 ) -> Operation:
     """What the asker's key made before, otherwise what is asked for now.
 
@@ -101,20 +101,20 @@ def run_idempotent(
     stranger's, and finds then what the first one made.
     """
     digest = hash_request(kind, request)
-    earlier = find_by_idempotency_key(asker, digest)
+    earlier = find_by_idempotency_key(actor, digest)
     if earlier is not None:
         return earlier
     try:
-        return ask()
+        return submit()
     except PanelError:
-        earlier = find_by_idempotency_key(asker, digest)
+        earlier = find_by_idempotency_key(actor, digest)
         if earlier is None:
             raise
         return earlier
 
 
 def start_operation(
-    asker: Actor,
+    actor: Actor,
     kind: OperationKind,
     cluster: Cluster | str,
     request: Mapping[str, Any],
@@ -134,13 +134,13 @@ def start_operation(
                 kind,
                 request,
                 request_hash=hash_request(kind, request),
-                idempotency_key=asker.key,
-                actor=asker.user,
-                actor_name=asker.name,
-                via=asker.via,
+                idempotency_key=actor.key,
+                actor=actor.user,
+                actor_name=actor.name,
+                via=actor.via,
                 keep=bool(request.get("keep_on_failure")),
             )
-            Event.first(operation, _build_requested_line(asker, operation))
+            Event.first(operation, _build_requested_line(actor, operation))
     except IntegrityError as error:
         require_idle(name)
         raise concurrent_change_error(name) from error
@@ -156,12 +156,12 @@ def concurrent_change_error(cluster_name: str) -> ConflictError:
     )
 
 
-def _build_requested_line(asker: Actor, operation: Operation) -> LogLine:
+def _build_requested_line(actor: Actor, operation: Operation) -> LogLine:
     return LogLine(
         code="asked",
         text=say(
             "{who} requested {kind} of {cluster}",
-            who=asker.name,
+            who=actor.name,
             kind=operation.kind,
             cluster=operation.cluster_name,
         ),

@@ -12,16 +12,16 @@ from clusters.models import Check
 
 
 def start_check(
-    asker: Actor, spec: ClusterSpec, *, ports_may_move: bool = False
+    actor: Actor, spec: ClusterSpec, *, ports_may_move: bool = False
 ) -> Check:
     """Begin the preflight of a definition that is not written.
 
     `ports_may_move`: nobody named them, so that ports in use are no obstacle.
     """
-    authorize(asker, AccessLevel.VIEW)
+    authorize(actor, AccessLevel.VIEW)
     Check.objects.filter(expires_at__lt=Now()).delete()
     check = Check.objects.create(
-        spec=spec.as_json(), actor=asker.user, ports_may_move=ports_may_move
+        spec=spec.as_json(), actor=actor.user, ports_may_move=ports_may_move
     )
     transaction.on_commit(partial(enqueue_preflight, check.pk))
     return check

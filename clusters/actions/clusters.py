@@ -46,23 +46,23 @@ _MAX_ATTEMPTS = 3
 
 
 def create_cluster(
-    asker: Actor, request: ClusterRequest, *, previewed: str = ""
+    actor: Actor, request: ClusterRequest, *, previewed: str = ""
 ) -> Operation:
     """Write the definition and start to build it.
 
     `previewed` is the fingerprint of the plan a person saw; when what would be made
     now differs, nothing is written and ConflictError tells the difference.
     """
-    authorize(asker)
-    create = partial(_create, asker, request, previewed)
-    return run_idempotent(asker, OperationKind.CREATE, request.as_json(), create)
+    authorize(actor)
+    create = partial(_create, actor, request, previewed)
+    return run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
 
 
-def _create(asker: Actor, request: ClusterRequest, previewed: str) -> Operation:
+def _create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
     for _ in range(_MAX_ATTEMPTS):
         try:
             with transaction.atomic():
-                return _try_create(asker, request, previewed)
+                return _try_create(actor, request, previewed)
         except IntegrityError:  # a neighbour took the name, or a worker a port, now
             _require_free_name(request.name)
     raise ConflictError(
@@ -72,25 +72,27 @@ def _create(asker: Actor, request: ClusterRequest, previewed: str) -> Operation:
     )
 
 
-def _try_create(asker: Actor, request: ClusterRequest, previewed: str) -> Operation:
-    placed = request if request.hosts else with_default_host(request, host_candidates())
+def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
+    with_hosts = (
+        request if request.hosts else with_default_host(request, host_candidates())
+    )
     # Whoever lends ports of a host waits here for whoever does so already.
-    hosts = Host.objects.filter(name__in=placed.hosts).order_by("pk")
+    hosts = Host.objects.filter(name__in=with_hosts.hosts).order_by("pk")
     list(hosts.select_for_update())
-    spec = build_spec(placed, host_candidates(), discovery_resources())
+    spec = build_spec(with_hosts, host_candidates(), discovery_resources())
     _require_free_name(spec.name)
     _require_previewed_plan(spec, previewed)
-    cluster = _save_cluster(asker, spec, request)
-    operation = start_operation(asker, OperationKind.CREATE, cluster, request.as_json())
-    if placed != request:
+    cluster = _save_cluster(actor, spec, request)
+    operation = start_operation(actor, OperationKind.CREATE, cluster, request.as_json())
+    if with_hosts != request:
         # Its idempotency key is for what was sent; a retry is for what was chosen.
-        operation.request = placed.as_json()
+        operation.request = with_hosts.as_json()
         operation.save(update_fields=["request"])
     return operation
 
 
 def delete_cluster(
-    asker: Actor,
+    actor: Actor,
     name: str,
     *,
     confirm: str,
@@ -104,21 +106,21 @@ def delete_cluster(
     While it is being created, the create is cancelled instead: its roll-back removes
     the same things. A repair that the panel began by itself gives way.
     """
-    authorize(asker)
+    authorize(actor)
     if confirm != name:
         text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    copied = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
-    request = {"name": name, **copied}
+    snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
+    request = {"name": name, **snapshot_option}
     return run_idempotent(
-        asker,
+        actor,
         OperationKind.DELETE,
         request,
-        partial(_delete, asker, request, generation),
+        partial(_delete, actor, request, generation),
     )
 
 
-def _delete(asker: Actor, request: dict[str, Any], generation: int | None) -> Operation:
+def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Operation:
     cluster = find_cluster(request["name"])
     require_generation(cluster, generation)
     if cluster.serves:
@@ -134,11 +136,11 @@ def _delete(asker: Actor, request: dict[str, Any], generation: int | None) -> Op
                     "snapshot."
                 ),
             )
-        cancelled = request_cancellation(asker, running, removes=True)
+        cancelled = request_cancellation(actor, running, removes=True)
         if cancelled.removes or cancelled.cluster is None:
             return cancelled
         running = None  # it had just ended, and left the cluster
-    return start_preempting(asker, OperationKind.DELETE, cluster, request, running)
+    return start_preempting(actor, OperationKind.DELETE, cluster, request, running)
 
 
 def _require_free_name(name: str) -> None:
@@ -171,7 +173,7 @@ def _describe_members(spec: ClusterSpec) -> list[dict[str, Any]]:
     ]
 
 
-def _save_cluster(asker: Actor, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
+def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
     cluster = Cluster.objects.create(
         name=spec.name,
         size=spec.size,
@@ -191,7 +193,7 @@ def _save_cluster(asker: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
         store_volume=spec.store_volume,
         snapshot=spec.snapshot,
         accepted=list(request.accept),
-        created_by=asker.user,
+        created_by=actor.user,
     )
     if not spec.serves:  # what a store holds is of no use a moment later
         SnapshotSchedule.objects.create(cluster=cluster)
@@ -200,7 +202,7 @@ def _save_cluster(asker: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
             name=spec.name,
             protocol=spec.serves,
             cluster=cluster,
-            created_by=asker.user,
+            created_by=actor.user,
         )
     hosts = {host.name: host for host in Host.objects.filter(name__in=spec.hosts)}
     for ordinal, planned in enumerate(spec.members):

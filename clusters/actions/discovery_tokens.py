@@ -28,7 +28,7 @@ _POLL_SECONDS = 0.02
 
 
 def new_token(
-    asker: Actor,
+    actor: Actor,
     *,
     size: int,
     store: str = "",
@@ -43,7 +43,7 @@ def new_token(
     was asked: a store that listens at every address is reached by it too.
     """
     if not anonymous:
-        authorize(asker)
+        authorize(actor)
     if not 1 <= size <= MAX_SIZE:
         text = say("Choose a size from 1 to {most}.", most=MAX_SIZE)
         raise SpecError([Problem(field="size", code="size_invalid", text=text)])
@@ -56,15 +56,15 @@ def new_token(
             size=size,
             state=TokenState.ASKED,
             reached_as=reached_as,
-            created_by=asker.user,
+            created_by=actor.user,
         )
         transaction.on_commit(partial(enqueue_token_request, token.pk))
     return _wait_for_token(token)
 
 
-def discard_token(asker: Actor, token_id: uuid.UUID) -> DiscoveryToken:
+def discard_token(actor: Actor, token_id: uuid.UUID) -> DiscoveryToken:
     """Burn a token that nobody uses: it is never offered again, and its keys go."""
-    authorize(asker)
+    authorize(actor)
     token = DiscoveryToken.objects.filter(pk=token_id).first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")
@@ -83,19 +83,19 @@ def discard_token(asker: Actor, token_id: uuid.UUID) -> DiscoveryToken:
 
 
 def _wait_for_token(token: DiscoveryToken) -> DiscoveryToken:
-    give_up = time.monotonic() + MAX_WAIT_SECONDS
-    while token.state == TokenState.ASKED and time.monotonic() < give_up:
+    deadline = time.monotonic() + MAX_WAIT_SECONDS
+    while token.state == TokenState.ASKED and time.monotonic() < deadline:
         threading.Event().wait(_POLL_SECONDS)
         token.refresh_from_db()
-    why = Text.from_json(token.problem) or say("No worker responded in time.")
+    reason = Text.from_json(token.problem) or say("No worker responded in time.")
     # Nobody waits for it any more; a worker that comes later is not to make it.
-    asked = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
-    if not asked.update(state=TokenState.REFUSED, problem=why.as_json()):
+    pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
+    if not pending.update(state=TokenState.REFUSED, problem=reason.as_json()):
         token.refresh_from_db()
     if token.state == TokenState.FRESH:
         return token
     raise PanelError(
-        say("No token was created: {why}", why=why),
+        say("No token was created: {why}", why=reason),
         code="token_not_ready",
         advice=say(
             "Try again in a moment. Check that the store and a worker are running."
@@ -122,8 +122,8 @@ def _choose_store(name: str, *, anonymous: bool) -> Store:
 
 
 def _is_usable(store: Store) -> bool:
-    seen = getattr(store, "observation", None)
-    return seen is not None and seen.status == "usable"
+    observed = getattr(store, "observation", None)
+    return observed is not None and observed.status == "usable"
 
 
 def _get_bootstrap_mode(store: Store) -> str:

@@ -13,22 +13,22 @@ from clusters.models import Operation
 from clusters.models.operation import FAILED_STATES
 
 
-def dismiss_failure(asker: Actor, operation_id: uuid.UUID) -> Operation:
+def dismiss_failure(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Of one operation; dismissing it twice is the same."""
-    authorize(asker)
+    authorize(actor)
     operation = _get_failed_operation(operation_id)
     _undismissed_failures().filter(pk=operation.pk).update(dismissed_at=Now())
     operation.refresh_from_db()
     return operation
 
 
-def dismiss_failures(asker: Actor, newest: uuid.UUID) -> int:
+def dismiss_failures(actor: Actor, newest: uuid.UUID) -> int:
     """Of all that had failed when `newest` did; how many. What failed since stays."""
-    authorize(asker)
-    seen = _undismissed_failures().filter(
+    authorize(actor)
+    failures = _undismissed_failures().filter(
         finished_at__lte=_get_failed_operation(newest).finished_at
     )
-    return seen.update(dismissed_at=Now())
+    return failures.update(dismissed_at=Now())
 
 
 def _get_failed_operation(operation_id: uuid.UUID) -> Operation:

@@ -18,7 +18,7 @@ from clusters.models.step import OPEN_STEP_STATES, StepState
 
 
 def start_preempting(
-    asker: Actor,
+    actor: Actor,
     kind: OperationKind,
     cluster: Cluster,
     request: Mapping[str, Any],
@@ -27,8 +27,8 @@ def start_preempting(
     """Write an operation in place of the one that runs, if that gives way."""
     try:
         with transaction.atomic():
-            free_at = preempt_operation(asker, running) if running is not None else None
-            operation = start_operation(asker, kind, cluster, request)
+            free_at = preempt_operation(actor, running) if running is not None else None
+            operation = start_operation(actor, kind, cluster, request)
             if free_at is not None:
                 Operation.objects.filter(pk=operation.pk).update(next_run_at=free_at)
     except IntegrityError as error:  # a delete ended just now
@@ -37,7 +37,7 @@ def start_preempting(
     return operation
 
 
-def preempt_operation(asker: Actor, running: Operation) -> datetime | None:
+def preempt_operation(actor: Actor, running: Operation) -> datetime | None:
     """End a repair of the panel's own, inside the transaction of what comes instead.
 
     Its worker, if it has one, finds its fence gone before its next call. The call that
@@ -48,36 +48,38 @@ def preempt_operation(asker: Actor, running: Operation) -> datetime | None:
         return None
     # A worker may take it, or end it, at this very moment.
     rows = Operation.objects.filter(pk=running.pk, state__in=ACTIVE_STATES)
-    now = rows.select_for_update().first()
-    if now is None:
+    locked = rows.select_for_update().first()
+    if locked is None:
         return None
     rows.update(
         state=OperationState.CANCELLED,
         code="cancelled",
-        explanation=say("{who} cancelled it.", who=asker.name).as_json(),
+        explanation=say("{who} cancelled it.", who=actor.name).as_json(),
         cancel_requested_at=Now(),
-        cancel_actor=asker.name,
+        cancel_actor=actor.name,
         owner="",
         lease_until=None,
         fence=F("fence") + 1,
         finished_at=Now(),
         last_event=F("last_event") + 2,
     )
-    _record_cancellation(asker, now)
-    return now.lease_until if now.owner else None
+    _record_cancellation(actor, locked)
+    return locked.lease_until if locked.owner else None
 
 
-def _record_cancellation(asker: Actor, running: Operation) -> None:
+def _record_cancellation(actor: Actor, running: Operation) -> None:
     steps = StepRecord.objects.filter(operation=running, state__in=OPEN_STEP_STATES)
     steps.update(state=StepState.CANCELLED)
     last = Operation.objects.values_list("last_event", flat=True).get(pk=running.pk)
-    what = say("{kind} of {cluster}", kind=running.kind, cluster=running.cluster_name)
-    why = say("{who} cancelled it.", who=asker.name)
+    subject = say(
+        "{kind} of {cluster}", kind=running.kind, cluster=running.cluster_name
+    )
+    reason = say("{who} cancelled it.", who=actor.name)
     state = OperationState.CANCELLED.value
-    ended = say("{what}: {state}. {why}", what=what, state=state, why=why)
-    asked = say("{who} requested to cancel", who=asker.name)
+    ended = say("{what}: {state}. {why}", what=subject, state=state, why=reason)
+    requested = say("{who} requested to cancel", who=actor.name)
     lines = [
-        LogLine(code="cancel_asked", text=asked),
+        LogLine(code="cancel_asked", text=requested),
         LogLine(code=f"operation_{state}", text=ended),
     ]
     Event.write(running.pk, last, lines)

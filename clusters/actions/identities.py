@@ -12,33 +12,35 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
 
 
-def accept_cluster_id(asker: Actor, name: str, *, cluster_id: str = "") -> Cluster:
+def accept_cluster_id(actor: Actor, name: str, *, cluster_id: str = "") -> Cluster:
     """Take what all members answer now for the cluster's own: their ID and their data.
 
     `cluster_id` is the one that a person was shown; without it the one that was last
     seen is taken. ConflictError when members do not answer with it.
     """
-    authorize(asker)
+    authorize(actor)
     refresh_observation(name)
     cluster = find_cluster(name)
     with transaction.atomic():  # no look writes back what it read before
-        seen = Observation.objects.select_for_update().filter(cluster=cluster).first()
-        _accept(cluster, seen or Observation(), cluster_id)
+        observation = (
+            Observation.objects.select_for_update().filter(cluster=cluster).first()
+        )
+        _accept(cluster, observation or Observation(), cluster_id)
     return cluster
 
 
-def _accept(cluster: Cluster, seen: Observation, shown: str) -> None:
+def _accept(cluster: Cluster, observation: Observation, shown: str) -> None:
     found, reached = (
-        seen.facts.get("found_id", ""),
-        RevisionWatermark.from_facts(seen.facts),
+        observation.facts.get("found_id", ""),
+        RevisionWatermark.from_facts(observation.facts),
     )
-    answered = found or (_get_expected_id(cluster) if reached.fell_to else "")
-    wanted = shown or answered
+    reported = found or (_get_expected_id(cluster) if reached.fell_to else "")
+    wanted = shown or reported
     if wanted and wanted == cluster.etcd_id and not reached.went_back:
         return  # accepted before
-    if wanted != answered or not (found or reached.fell_to):
+    if wanted != reported or not (found or reached.fell_to):
         raise ConflictError(
-            _format_mismatch(cluster.name, answered),
+            _format_mismatch(cluster.name, reported),
             code="other_id_not_seen",
             advice=say("Reload the cluster, then try again."),
             extra={"found_id": found},
@@ -46,8 +48,8 @@ def _accept(cluster: Cluster, seen: Observation, shown: str) -> None:
     if found:
         Cluster.objects.filter(pk=cluster.pk).update(etcd_id=found)
         cluster.etcd_id = found
-    facts = seen.facts | reached.accepted().as_facts()
-    Observation.objects.filter(pk=seen.pk).update(facts=facts)
+    facts = observation.facts | reached.accepted().as_facts()
+    Observation.objects.filter(pk=observation.pk).update(facts=facts)
 
 
 def _get_expected_id(cluster: Cluster) -> str:

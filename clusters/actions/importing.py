@@ -12,17 +12,17 @@ from clusters.queries.imports import ImportView
 
 
 def import_cluster(
-    asker: Actor, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
+    actor: Actor, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
 ) -> Operation:
     """Create what a file was understood to ask for (`queries.read_import`).
 
     SpecError with every problem of the file; nothing is written then.
     """
-    authorize(asker)
+    authorize(actor)
     if view.problems:
         raise SpecError(view.problems)
     if view.request is None:
         text = say("This file does not contain a cluster.")
         raise SpecError([Problem(field="compose", code="compose_empty", text=text)])
     request = replace(view.request, accept=(*view.request.accept, *accept))
-    return create_cluster(asker, request, previewed=previewed)
+    return create_cluster(actor, request, previewed=previewed)

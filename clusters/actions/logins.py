@@ -28,29 +28,29 @@ _USER_FIELD_CODES = frozenset({"login_too_weak", "login_not_wanted"})
 
 
 def set_login(
-    asker: Actor, name: str, *, user: str, password: str, accept: Sequence[str] = ()
+    actor: Actor, name: str, *, user: str, password: str, accept: Sequence[str] = ()
 ) -> None:
     """Keep a login that a member of the cluster takes; otherwise nothing changes.
 
     SpecError says at its field what is wrong. Where no member can be asked, as without
     a quorum, `login_untested` has to be accepted.
     """
-    authorize(asker)
+    authorize(actor)
     if problems := tuple(_validate_credentials(user, password)):
         raise SpecError(problems)
     cluster = find_cluster(name)
-    sealed = encrypt_login(EtcdLogin(user=user, password=password))
-    problem = _test_credentials(cluster, sealed)
+    encrypted = encrypt_login(EtcdLogin(user=user, password=password))
+    problem = _test_credentials(cluster, encrypted)
     if problem is None:
         return
     if unaccepted_problems([problem], accept):
         raise SpecError([problem])
-    Cluster.objects.filter(pk=cluster.pk).update(sealed_login=sealed)
+    Cluster.objects.filter(pk=cluster.pk).update(sealed_login=encrypted)
 
 
-def forget_login(asker: Actor, name: str) -> None:
+def forget_login(actor: Actor, name: str) -> None:
     """From now on the panel knows only what members tell everybody."""
-    authorize(asker)
+    authorize(actor)
     Cluster.objects.filter(pk=find_cluster(name).pk).update(sealed_login="")
 
 
@@ -64,15 +64,15 @@ def _validate_credentials(user: str, password: str) -> Iterator[Problem]:
             yield Problem(field=field, code="too_long", text=text)
 
 
-def _test_credentials(cluster: Cluster, sealed: str) -> Problem | None:
+def _test_credentials(cluster: Cluster, encrypted: str) -> Problem | None:
     """A worker asks the members, for a request never does; None when it kept it."""
     with transaction.atomic():
-        trial = LoginTrial.objects.create(cluster=cluster, sealed_login=sealed)
-        transaction.on_commit(partial(enqueue_credentials_test, trial.pk))
-    give_up = time.monotonic() + MAX_WAIT_SECONDS
-    rows = LoginTrial.objects.filter(pk=trial.pk)
+        attempt = LoginTrial.objects.create(cluster=cluster, sealed_login=encrypted)
+        transaction.on_commit(partial(enqueue_credentials_test, attempt.pk))
+    deadline = time.monotonic() + MAX_WAIT_SECONDS
+    rows = LoginTrial.objects.filter(pk=attempt.pk)
     waiting = rows.filter(state=CredentialTestState.ASKED)
-    while waiting.exists() and time.monotonic() < give_up:
+    while waiting.exists() and time.monotonic() < deadline:
         threading.Event().wait(_POLL_SECONDS)
     # A worker that comes later is not to keep it: nobody would know.
     waiting.update(state=CredentialTestState.REFUSED)
@@ -83,19 +83,19 @@ def _test_credentials(cluster: Cluster, sealed: str) -> Problem | None:
     return None if found.state == CredentialTestState.KEPT else _build_problem(found)
 
 
-def _build_problem(trial: LoginTrial) -> Problem:
-    found = trial.problem
+def _build_problem(attempt: LoginTrial) -> Problem:
+    found = attempt.problem
     if found and found["code"] == "login_refused":
         text = say("etcd rejected this user name or password.")
         return Problem(field="password", code=found["code"], text=text)
     if found and not found["is_away"]:
-        why = Text.from_json(found["text"])
+        reason = Text.from_json(found["text"])
         if advice := Text.from_json(found["advice"]):
-            why = say("{first} {then}", first=why, then=advice)
+            reason = say("{first} {then}", first=reason, then=advice)
         field = "user" if found["code"] in _USER_FIELD_CODES else "password"
-        return Problem(field=field, code=found["code"], text=why)
-    why = say("No worker responded in time.")
+        return Problem(field=field, code=found["code"], text=reason)
+    reason = say("No worker responded in time.")
     if found:
-        why = Text.from_json(found["text"])
-    text = say("The credentials could not be tested: {why}", why=why)
+        reason = Text.from_json(found["text"])
+    text = say("The credentials could not be tested: {why}", why=reason)
     return Problem(field="password", code=UNTESTED, text=text, can_accept=True)

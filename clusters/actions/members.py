@@ -34,7 +34,7 @@ _MAX_ATTEMPTS = 3
 
 
 def replace_member(
-    asker: Actor,
+    actor: Actor,
     name: str,
     member: str,
     *,
@@ -46,14 +46,14 @@ def replace_member(
 
     SpecError says what stands against it; a warning is allowed by its code in `accept`.
     """
-    authorize(asker)
+    authorize(actor)
     request = {"name": name, "member": member, "accept": sorted(accept)}
-    ask = partial(_replace, asker, request, generation, previewed)
-    return run_idempotent(asker, OperationKind.REPLACE, request, ask)
+    submit = partial(_replace, actor, request, generation, previewed)
+    return run_idempotent(actor, OperationKind.REPLACE, request, submit)
 
 
 def _replace(
-    asker: Actor, request: dict[str, Any], generation: int | None, previewed: str
+    actor: Actor, request: dict[str, Any], generation: int | None, previewed: str
 ) -> Operation:
     refresh_observation(request["name"])
     cluster = find_cluster(request["name"])
@@ -61,12 +61,12 @@ def _replace(
     require_current_definition(cluster, OperationKind.REPLACE)
     found = preview_replacement(cluster.name, request["member"])
     _require_previewed_plan(found.fingerprint, previewed)
-    if wrong := unaccepted_problems(found.problems, request["accept"]):
-        raise SpecError(wrong)
+    if errors := unaccepted_problems(found.problems, request["accept"]):
+        raise SpecError(errors)
     running = get_active_operation(cluster.name)
     with transaction.atomic():
         operation = start_preempting(
-            asker, OperationKind.REPLACE, cluster, request, running
+            actor, OperationKind.REPLACE, cluster, request, running
         )
         operation.request = {
             **request,
@@ -78,9 +78,9 @@ def _replace(
 
 
 def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
-    asker: Actor,
+    actor: Actor,
     name: str,
-    wish: ChangeRequest,
+    change_request: ChangeRequest,
     *,
     accept: Collection[str] = (),
     confirm: str = "",
@@ -93,58 +93,64 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     quorum for a while and that was accepted. `previewed` is the fingerprint of the plan
     that the user saw; any other plan is refused with ConflictError.
     """
-    authorize(asker)
+    authorize(actor)
     request: dict[str, Any] = {
         "name": name,
-        "member": wish.member,
-        "new_name": wish.name,
-        "size": wish.size,
-        "hosts": list(wish.hosts),
-        "options": dict(wish.options),
-        **({"container": dict(wish.container)} if wish.container else {}),
-        "keeps": wish.keeps,
-        "version": wish.version,
-        "image": wish.image,
+        "member": change_request.member,
+        "new_name": change_request.name,
+        "size": change_request.size,
+        "hosts": list(change_request.hosts),
+        "options": dict(change_request.options),
+        **(
+            {"container": dict(change_request.container)}
+            if change_request.container
+            else {}
+        ),
+        "keeps": change_request.keeps,
+        "version": change_request.version,
+        "image": change_request.image,
         "accept": sorted(accept),
     }
-    if wish.pause_on_failure:  # without it, the request keeps the hash that it had
+    if (
+        change_request.pause_on_failure
+    ):  # without it, the request keeps the hash that it had
         request["pause_on_failure"] = True
-    if wish.no_snapshot:
+    if change_request.no_snapshot:
         request["no_snapshot"] = True
-    ask = partial(
+    submit = partial(
         _change,
-        asker,
-        wish,
+        actor,
+        change_request,
         request,
         confirm=confirm,
         generation=generation,
         previewed=previewed,
     )
-    return run_idempotent(asker, wish.kind, request, ask)
+    return run_idempotent(actor, change_request.kind, request, submit)
 
 
 def get_change_request(operation: Operation) -> ChangeRequest:
     """What such an operation was asked for."""
-    asked = operation.request
+    request = operation.request
     return ChangeRequest(
         kind=OperationKind(operation.kind),
-        member=asked.get("member", ""),
-        name=asked.get("new_name", ""),
-        size=asked.get("size", 0),
-        hosts=tuple(asked.get("hosts", ())),
-        options=asked.get("options", {}),
-        container=asked.get("container", {}),
-        keeps=asked.get("keeps", False),
-        version=asked.get("version", ""),
-        image=asked.get("image", ""),
-        pause_on_failure=asked.get("pause_on_failure", False),
-        no_snapshot=asked.get("no_snapshot", False),
+        member=request.get("member", ""),
+        name=request.get("new_name", ""),
+        size=request.get("size", 0),
+        hosts=tuple(request.get("hosts", ())),
+        options=request.get("options", {}),
+        container=request.get("container", {}),
+        keeps=request.get("keeps", False),
+        version=request.get("version", ""),
+        image=request.get("image", ""),
+        pause_on_failure=request.get("pause_on_failure", False),
+        no_snapshot=request.get("no_snapshot", False),
     )
 
 
 def _change(
-    asker: Actor,
-    wish: ChangeRequest,
+    actor: Actor,
+    change_request: ChangeRequest,
     request: dict[str, Any],
     *,
     confirm: str,
@@ -155,28 +161,28 @@ def _change(
     for _ in range(_MAX_ATTEMPTS):
         cluster = find_cluster(request["name"])
         require_generation(cluster, generation)
-        require_current_definition(cluster, wish.kind)
-        found = member_change(cluster.name, wish)
-        if wrong := unaccepted_problems(found.problems, request["accept"]):
-            raise SpecError(wrong)
+        require_current_definition(cluster, change_request.kind)
+        found = member_change(cluster.name, change_request)
+        if errors := unaccepted_problems(found.problems, request["accept"]):
+            raise SpecError(errors)
         _require_previewed_plan(found.fingerprint, previewed)
         # A member that was given by its ID may be confirmed by that ID.
-        is_same = found.word == found.member and confirm == wish.member
+        is_same = found.word == found.member and confirm == change_request.member
         _require_confirmation(found, found.word if is_same else confirm)
         try:
             with transaction.atomic():
-                return _start(asker, cluster, found, request)
+                return _start(actor, cluster, found, request)
         except IntegrityError:  # somebody took one of the ports just now
             continue
     raise concurrent_change_error(request["name"])
 
 
 def _start(
-    asker: Actor, cluster: Cluster, found: MemberChange, request: dict[str, Any]
+    actor: Actor, cluster: Cluster, found: MemberChange, request: dict[str, Any]
 ) -> Operation:
     running = get_active_operation(cluster.name)
     operation = start_preempting(
-        asker, OperationKind(found.kind), cluster, request, running
+        actor, OperationKind(found.kind), cluster, request, running
     )
     _save_new_members(cluster, found.newcomers)
     if (
@@ -210,13 +216,13 @@ def _require_confirmation(found: MemberChange, confirm: str) -> None:
     raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
 
 
-def _save_new_members(cluster: Cluster, newcomers: Collection[MemberSpec]) -> None:
+def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> None:
     """Members that are to join, with the ports that are lent to them."""
-    names = {member.host for member in newcomers}
+    names = {member.host for member in new_members}
     rows = Host.objects.filter(name__in=names).order_by("pk").select_for_update()
     hosts = {host.name: host for host in rows}
     last = cluster.members.order_by("-ordinal").values_list("ordinal", flat=True)[:1]
-    for ordinal, planned in enumerate(newcomers, max(last, default=0) + 1):
+    for ordinal, planned in enumerate(new_members, max(last, default=0) + 1):
         member = Member.objects.create(
             cluster=cluster,
             name=planned.name,

@@ -22,31 +22,31 @@ UNFINISHED_STATES = (
 )
 
 
-def cancel_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
+def cancel_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Ask for an end at the next step border; asking twice is the same."""
-    authorize(asker)
-    return request_cancellation(asker, find_operation(operation_id))
+    authorize(actor)
+    return request_cancellation(actor, find_operation(operation_id))
 
 
 def request_cancellation(
-    asker: Actor, operation: Operation, *, removes: bool = False
+    actor: Actor, operation: Operation, *, removes: bool = False
 ) -> Operation:
     """The same, for an operation in hand; `removes`: all that its cluster has goes."""
     with transaction.atomic():
         active = Operation.objects.filter(pk=operation.pk, state__in=ACTIVE_STATES)
         if removes:
             active.update(removes=True)
-        fresh = active.filter(cancel_requested_at=None)
-        asked = fresh.update(
+        uncanceled = active.filter(cancel_requested_at=None)
+        updated = uncanceled.update(
             cancel_requested_at=Now(),
-            cancel_actor=asker.name,
+            cancel_actor=actor.name,
             paused_at=None,
             next_run_at=Now(),
             last_event=F("last_event") + 1,
         )
         operation.refresh_from_db()
-        if asked:
-            text = say("{who} requested to cancel", who=asker.name)
+        if updated:
+            text = say("{who} requested to cancel", who=actor.name)
             line = LogLine(code="cancel_asked", text=text)
             Event.write(operation.pk, operation.last_event, [line])
     if operation.is_over and not operation.cancel_requested_at:

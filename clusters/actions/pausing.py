@@ -20,23 +20,23 @@ from clusters.models.operation import ACTIVE_STATES
 from clusters.models.step import StepState, get_rolling_progress, reset_turn
 
 
-def pause_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
+def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Ask for a stop before the next member; asking twice is the same."""
-    authorize(asker)
+    authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
         if not operation.pause_actor:
             _require_pausable(operation)
-            text = say("{who} requested to pause", who=asker.name)
+            text = say("{who} requested to pause", who=actor.name)
             line = LogLine(code="pause_asked", text=text)
-            _update_and_enqueue(operation, line, pause_actor=asker.name)
+            _update_and_enqueue(operation, line, pause_actor=actor.name)
     return operation
 
 
-def resume_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
+def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Let it go on, with all its time again. A member that did not come back gets its
     turn once more."""
-    authorize(asker)
+    authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
         if operation.takes_back:
@@ -46,26 +46,26 @@ def resume_operation(asker: Actor, operation_id: uuid.UUID) -> Operation:
                 advice=say("Wait until the operation is paused again, then resume it."),
             )
         if operation.pause_actor:
-            _resume(asker, operation)
+            _resume(actor, operation)
     return operation
 
 
 def roll_back_member(
-    asker: Actor, operation_id: uuid.UUID, *, member: str = ""
+    actor: Actor, operation_id: uuid.UUID, *, member: str = ""
 ) -> Operation:
     """Let the latest member be as it was before its turn; then it is paused again.
 
     `member` is the one that the user was shown; no other is rolled back.
     """
-    authorize(asker)
+    authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
         if not operation.takes_back:
             _require_member_rollback(operation)
             _require_latest_member(operation, member)
-            text = say("{who} requested to roll back a member", who=asker.name)
+            text = say("{who} requested to roll back a member", who=actor.name)
             line = LogLine(code="take_back_asked", text=text)
-            changes = {"pause_actor": asker.name, "paused_at": None}
+            changes = {"pause_actor": actor.name, "paused_at": None}
             _update_and_enqueue(operation, line, takes_back=True, **changes)
     return operation
 
@@ -88,9 +88,9 @@ def _require_pausable(operation: Operation) -> None:
         raise _cannot_pause_error(say("Only rolling operations can be paused."))
     if operation.ending or operation.cancel_requested_at:
         raise _cannot_pause_error(say("The operation is already being rolled back."))
-    course = get_rolling_progress(operation)
-    if course.turns and course.next is None:
-        name = course.turns[-1].member
+    progress = get_rolling_progress(operation)
+    if progress.turns and progress.next is None:
+        name = progress.turns[-1].member
         raise _cannot_pause_error(
             say(
                 "{name} is the last member, and its change has already started.",
@@ -99,12 +99,12 @@ def _require_pausable(operation: Operation) -> None:
         )
 
 
-def _cannot_pause_error(why: Text) -> ConflictError:
-    return ConflictError(why, code="cannot_pause")
+def _cannot_pause_error(reason: Text) -> ConflictError:
+    return ConflictError(reason, code="cannot_pause")
 
 
 def _require_member_rollback(operation: Operation) -> None:
-    way_back = operation.rules.rollback
+    rollback = operation.rules.rollback
     if operation.paused_at is None:
         raise ConflictError(
             say("The operation is not paused."),
@@ -112,8 +112,8 @@ def _require_member_rollback(operation: Operation) -> None:
             advice=say("Pause the operation and wait for the pause to take effect."),
         )
     if (
-        way_back is None
-        or way_back.turn_target is None
+        rollback is None
+        or rollback.turn_target is None
         or not get_rolling_progress(operation).latest
     ):
         raise ConflictError(
@@ -133,7 +133,7 @@ def _require_latest_member(operation: Operation, member: str) -> None:
         )
 
 
-def _resume(asker: Actor, operation: Operation) -> None:
+def _resume(actor: Actor, operation: Operation) -> None:
     changes: dict[str, Any] = {"pause_actor": ""}
     if operation.paused_at is not None:
         minutes = operation.rules.deadline_minutes
@@ -149,7 +149,7 @@ def _resume(asker: Actor, operation: Operation) -> None:
         stuck = get_rolling_progress(operation).active_turn
         if stuck and operation.steps.filter(state=StepState.FAILED).exists():
             reset_turn(operation, stuck)
-    text = say("{who} resumed it", who=asker.name)
+    text = say("{who} resumed it", who=actor.name)
     _update_and_enqueue(operation, LogLine(code="resumed", text=text), **changes)
 
 

@@ -41,23 +41,23 @@ from clusters.queries.undo import (
 )
 
 
-def verify_snapshot(asker: Actor, snapshot_id: uuid.UUID | str) -> Operation:
+def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     """Restore it on trial, and compare it with what its cluster held."""
-    authorize(asker)
+    authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.manifest.get("uploaded"):
-        return verify_uploaded_snapshot(asker, row)
+        return verify_uploaded_snapshot(actor, row)
     request = {"name": snapshot_cluster(row).name, "snapshot": row.key}
     return run_idempotent(
-        asker,
+        actor,
         OperationKind.PROVE,
         request,
-        partial(_start, asker, OperationKind.PROVE, request, {}),
+        partial(_start, actor, OperationKind.PROVE, request, {}),
     )
 
 
 def restore_in_place(
-    asker: Actor,
+    actor: Actor,
     snapshot_id: uuid.UUID | str,
     *,
     confirm: str,
@@ -68,7 +68,7 @@ def restore_in_place(
 
     Its current data is saved as a snapshot, which `undo_restore` restores.
     """
-    authorize(asker)
+    authorize(actor)
     row = get_snapshot(snapshot_id)
     name = snapshot_cluster(row).name
     _require_confirmation(name, confirm)
@@ -79,7 +79,7 @@ def restore_in_place(
         "accept": [BREAKS_QUORUM, *sorted(accept)],
     }
 
-    def ask() -> Operation:
+    def submit() -> Operation:
         refresh_observation(name)
         cluster = find_cluster(name)
         require_current_definition(cluster, OperationKind.RESTORE)
@@ -87,17 +87,17 @@ def restore_in_place(
             *in_place_problems(cluster, row),
             *unreachable_host_problems(cluster),
         )
-        if wrong := unaccepted_problems(problems, accept):
-            raise SpecError(wrong)
+        if errors := unaccepted_problems(problems, accept):
+            raise SpecError(errors)
         return _start(
-            asker, OperationKind.RESTORE, request, _build_restore_params(cluster)
+            actor, OperationKind.RESTORE, request, _build_restore_params(cluster)
         )
 
-    return run_idempotent(asker, OperationKind.RESTORE, request, ask)
+    return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
 def undo_restore(
-    asker: Actor,
+    actor: Actor,
     name: str,
     *,
     confirm: str,
@@ -109,7 +109,7 @@ def undo_restore(
 
     `shown` is the ISO time of the restore that the user saw and confirmed.
     """
-    authorize(asker)
+    authorize(actor)
     _require_confirmation(find_cluster(name).name, confirm)
     request = {
         "name": name,
@@ -118,12 +118,12 @@ def undo_restore(
         **({} if raise_revision else {"raise_revision": False}),
     }
 
-    def ask() -> Operation:
+    def submit() -> Operation:
         refresh_observation(name)
         cluster = find_cluster(name)
         require_current_definition(cluster, OperationKind.RESTORE)
-        earlier = find_pre_restore_data(cluster)
-        if earlier and shown not in {"", earlier.since.isoformat()}:
+        previous = find_pre_restore_data(cluster)
+        if previous and shown not in {"", previous.since.isoformat()}:
             raise ConflictError(
                 say("{name} was restored again in the meantime.", name=name),
                 code="restored_again",
@@ -132,17 +132,21 @@ def undo_restore(
                     "again."
                 ),
             )
-        if wrong := unaccepted_problems(tuple(undo_problems(name)), accept):
-            raise SpecError(wrong)
-        key = earlier.snapshot.key if earlier and earlier.snapshot else PRE_RESTORE_DATA
-        chosen = {**_build_restore_params(cluster), "snapshot": key}
-        return _start(asker, OperationKind.RESTORE, request, chosen)
+        if errors := unaccepted_problems(tuple(undo_problems(name)), accept):
+            raise SpecError(errors)
+        key = (
+            previous.snapshot.key
+            if previous and previous.snapshot
+            else PRE_RESTORE_DATA
+        )
+        params = {**_build_restore_params(cluster), "snapshot": key}
+        return _start(actor, OperationKind.RESTORE, request, params)
 
-    return run_idempotent(asker, OperationKind.RESTORE, request, ask)
+    return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
 def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywords)
-    asker: Actor,
+    actor: Actor,
     name: str,
     *,
     confirm: str,
@@ -157,7 +161,7 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     Members whose host is away go to the `hosts` in turn, or where the panel chooses.
     `shown` is the `fingerprint` of the recovery that the user saw and confirmed.
     """
-    authorize(asker)
+    authorize(actor)
     cluster = find_cluster(name)
     request: dict[str, Any] = {
         "name": cluster.name,
@@ -166,13 +170,13 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
         **({} if raise_revision else {"raise_revision": False}),
     }
 
-    def ask() -> Operation:
+    def submit() -> Operation:
         _require_confirmation(cluster.name, confirm)
         refresh_observation(cluster.name)
         require_current_definition(cluster, OperationKind.RECOVER)
         found = preview_recovery(cluster.name, hosts)
-        if wrong := unaccepted_problems(found.problems, accept):
-            raise SpecError(wrong)
+        if errors := unaccepted_problems(found.problems, accept):
+            raise SpecError(errors)
         if shown not in {"", found.fingerprint}:
             raise ConflictError(
                 say("The remaining data of {name} has changed.", name=name),
@@ -184,13 +188,13 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
             )
         # The clock of a new host is no reason to stay without a cluster.
         accepted = [*request["accept"], "clock_differs"]
-        chosen = {**_build_restore_params(cluster), **found.request, "accept": accepted}
-        return _start(asker, OperationKind.RECOVER, request, chosen)
+        params = {**_build_restore_params(cluster), **found.request, "accept": accepted}
+        return _start(actor, OperationKind.RECOVER, request, params)
 
-    return run_idempotent(asker, OperationKind.RECOVER, request, ask)
+    return run_idempotent(actor, OperationKind.RECOVER, request, submit)
 
 
-def retry_restore(asker: Actor, old: Operation, cluster: Cluster) -> Operation:
+def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
     """Repeat a restore, undo or recovery, checked against the cluster as it is now."""
     steps = old.steps.filter(started_at__isnull=False)
     later = StepRecord.objects.filter(
@@ -211,12 +215,12 @@ def retry_restore(asker: Actor, old: Operation, cluster: Cluster) -> Operation:
     request = dict(old.request)
     if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
         problems = tuple(in_place_problems(cluster, row))
-        if wrong := unaccepted_problems(problems, request["accept"]):
-            raise SpecError(wrong)
+        if errors := unaccepted_problems(problems, request["accept"]):
+            raise SpecError(errors)
     # Volumes that a member has run on are never overwritten.
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
-    chosen = _build_restore_params(cluster) if has_run else {}
-    return _start(asker, OperationKind(old.kind), request, chosen)
+    params = _build_restore_params(cluster) if has_run else {}
+    return _start(actor, OperationKind(old.kind), request, params)
 
 
 def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
@@ -225,17 +229,17 @@ def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
 
 
 def _start(
-    asker: Actor,
+    actor: Actor,
     kind: OperationKind,
     request: Mapping[str, Any],
-    chosen: Mapping[str, Any],
+    params: Mapping[str, Any],
 ) -> Operation:
-    """`chosen` is added after hashing, so that equal requests have equal hashes."""
+    """`params` is added after hashing, so that equal requests have equal hashes."""
     cluster: Cluster = find_cluster(request["name"])
     with transaction.atomic():
         running = get_active_operation(cluster.name)
-        operation = start_preempting(asker, kind, cluster, request, running)
-        operation.request = {**request, **chosen}
+        operation = start_preempting(actor, kind, cluster, request, running)
+        operation.request = {**request, **params}
         operation.save(update_fields=["request"])
     return operation
 

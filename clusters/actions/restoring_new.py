@@ -21,7 +21,7 @@ from clusters.queries.snapshots import get_snapshot
 
 
 def restore_as_new(
-    asker: Actor,
+    actor: Actor,
     snapshot_id: uuid.UUID | str,
     name: str,
     *,
@@ -33,14 +33,14 @@ def restore_as_new(
 
     Without `hosts` it goes to the same ones; if one is gone, to the first usable one.
     """
-    authorize(asker)
+    authorize(actor)
     row = get_snapshot(snapshot_id)
     default = request_from_snapshot(row, name, hosts, accept)
     request = _resolve_version(settings, default).apply(default)
     if problems := tuple(snapshot_problems(request, Manifest.from_json(row.manifest))):
         raise SpecError(problems)
     with transaction.atomic():
-        operation = create_cluster(asker, request)
+        operation = create_cluster(actor, request)
         _copy_credentials(operation, row)
     return operation
 
@@ -49,15 +49,19 @@ def _resolve_version(
     settings: RestoreSettings, default: ClusterRequest
 ) -> RestoreSettings:
     """Resolve a version such as 3.6, so that it can be compared with the snapshot's."""
-    offers = host_candidates()
-    placed = with_default_host(replace(default, version=settings.version), offers)
-    return replace(settings, version=with_full_version(placed, offers).version)
+    candidates = host_candidates()
+    with_hosts = with_default_host(
+        replace(default, version=settings.version), candidates
+    )
+    return replace(settings, version=with_full_version(with_hosts, candidates).version)
 
 
 def _copy_credentials(operation: Operation, row: Snapshot) -> None:
     """Its users are those of the snapshot, so the old cluster's login fits there."""
     old = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
-    known = {str(pk): kept for pk, kept in old.values_list("pk", "sealed_login")}
-    if kept := known.get(row.cluster_uuid):
+    known = {
+        str(pk): encrypted for pk, encrypted in old.values_list("pk", "sealed_login")
+    }
+    if encrypted := known.get(row.cluster_uuid):
         new = Cluster.objects.filter(name=operation.cluster_name, sealed_login="")
-        new.update(sealed_login=kept)
+        new.update(sealed_login=encrypted)

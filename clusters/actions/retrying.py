@@ -30,7 +30,7 @@ from clusters.queries.wishes import ChangeRequest
 
 
 def retry_operation(
-    asker: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
+    actor: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
 ) -> Operation:
     """A new operation, with a new look at the world and a plan of what is missing.
 
@@ -38,7 +38,7 @@ def retry_operation(
     kept is gone on with. A cluster that took the name since is not touched.
     `snapshot=False` goes on without the safety snapshot at which it stopped.
     """
-    authorize(asker)
+    authorize(actor)
     old = find_operation(operation_id)
     if old.state not in {*UNFINISHED_STATES, OperationState.ERRORED}:
         raise ConflictError(
@@ -49,19 +49,19 @@ def retry_operation(
             ),
             code="nothing_to_retry",
         )
-    if asker.key and (asker.name, asker.key) == (old.actor_name, old.idempotency_key):
+    if actor.key and (actor.name, actor.key) == (old.actor_name, old.idempotency_key):
         raise key_reused_error()  # or it would be answered with the old one
     kind = OperationKind(old.kind)
     if old.cluster is not None and kind != OperationKind.FREE_SPACE and is_applied(old):
         # Repeating a restore would discard writes; only its check is missing.
         return change_members(
-            asker, old.cluster_name, ChangeRequest(kind=OperationKind.CLEAR_ALARMS)
+            actor, old.cluster_name, ChangeRequest(kind=OperationKind.CLEAR_ALARMS)
         )
     if not snapshot:
         _require_skippable_snapshot(old)
-        return _resubmit(asker, kind, old, snapshot=False)
+        return _resubmit(actor, kind, old, snapshot=False)
     return run_idempotent(
-        asker, kind, old.request, partial(_resubmit, asker, kind, old)
+        actor, kind, old.request, partial(_resubmit, actor, kind, old)
     )
 
 
@@ -74,18 +74,18 @@ def _require_skippable_snapshot(old: Operation) -> None:
 
 
 def _resubmit(
-    asker: Actor, kind: OperationKind, old: Operation, *, snapshot: bool = True
+    actor: Actor, kind: OperationKind, old: Operation, *, snapshot: bool = True
 ) -> Operation:
     _require_not_superseded(old)
     cluster = old.cluster
     if cluster is None:
-        return _retry_without_cluster(asker, kind, old)
+        return _retry_without_cluster(actor, kind, old)
     if kind == OperationKind.REPLACE:
         accept = old.request["accept"]
-        return replace_member(asker, cluster.name, old.request["member"], accept=accept)
+        return replace_member(actor, cluster.name, old.request["member"], accept=accept)
     if "joining" in old.request:
         return change_members(
-            asker,
+            actor,
             cluster.name,
             get_change_request(old)
             if snapshot
@@ -96,27 +96,27 @@ def _resubmit(
     if kind == OperationKind.DELETE:
         wanted = snapshot and bool(old.request.get("copies_first"))
         return delete_cluster(
-            asker, cluster.name, confirm=cluster.name, snapshot=wanted
+            actor, cluster.name, confirm=cluster.name, snapshot=wanted
         )
-    return _repeat(asker, kind, old, cluster)
+    return _repeat(actor, kind, old, cluster)
 
 
 def _repeat(
-    asker: Actor, kind: OperationKind, old: Operation, cluster: Cluster
+    actor: Actor, kind: OperationKind, old: Operation, cluster: Cluster
 ) -> Operation:
     if kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
-        return retry_restore(asker, old, cluster)
+        return retry_restore(actor, old, cluster)
     _require_unused_token(old, cluster)
-    return start_operation(asker, kind, cluster, old.request)
+    return start_operation(actor, kind, cluster, old.request)
 
 
 def _retry_without_cluster(
-    asker: Actor, kind: OperationKind, old: Operation
+    actor: Actor, kind: OperationKind, old: Operation
 ) -> Operation:
     if kind == OperationKind.CREATE:
-        return create_cluster(asker, ClusterRequest.from_json(old.request))
+        return create_cluster(actor, ClusterRequest.from_json(old.request))
     if kind == OperationKind.PROVE:
-        return verify_snapshot(asker, Snapshot.id_of(old.request["snapshot"]))
+        return verify_snapshot(actor, Snapshot.id_of(old.request["snapshot"]))
     name = old.cluster_name
     raise ConflictError(
         say("The cluster {name} no longer exists.", name=name), code="cluster_gone"
@@ -125,8 +125,8 @@ def _retry_without_cluster(
 
 def _get_confirmation(old: Operation) -> str:
     """What was confirmed once is not asked again."""
-    insists = BREAKS_QUORUM in old.request["accept"]
-    return old.cluster_name if insists else str(old.request["member"])
+    breaks_quorum = BREAKS_QUORUM in old.request["accept"]
+    return old.cluster_name if breaks_quorum else str(old.request["member"])
 
 
 def _require_unused_token(old: Operation, cluster: Cluster) -> None:

@@ -64,28 +64,26 @@ def has_external_broker() -> bool:
     return not str(current_app.conf.broker_url).startswith("memory:")
 
 
-def _enqueue(task: str, *subjects: uuid.UUID | int) -> bool:
+def _enqueue(task: str, *args: uuid.UUID | int) -> bool:
     name = f"clusters.tasks.{task}"
     if not _sender_slots.acquire(blocking=False):
-        log.warning(
-            "The broker is unresponsive: %s %s was not enqueued", name, subjects
-        )
+        log.warning("The broker is unresponsive: %s %s was not enqueued", name, args)
         return False
-    refused = threading.Event()
-    told = tuple(str(subject) for subject in subjects)
-    hand = threading.Thread(
-        target=_send_task, args=(name, told, refused), name="bell", daemon=True
+    failed = threading.Event()
+    str_args = tuple(str(subject) for subject in args)
+    sender = threading.Thread(
+        target=_send_task, args=(name, str_args, failed), name="bell", daemon=True
     )
-    hand.start()
-    hand.join(SEND_TIMEOUT_SECONDS)
-    return not refused.is_set()
+    sender.start()
+    sender.join(SEND_TIMEOUT_SECONDS)
+    return not failed.is_set()
 
 
-def _send_task(name: str, subjects: tuple[str, ...], refused: threading.Event) -> None:
+def _send_task(name: str, args: tuple[str, ...], failed: threading.Event) -> None:
     try:
-        current_app.send_task(name, subjects)
+        current_app.send_task(name, args)
     except OperationalError as error:
-        refused.set()
-        log.warning("The broker did not take %s %s: %s", name, subjects, error)
+        failed.set()
+        log.warning("The broker did not take %s %s: %s", name, args, error)
     finally:
         _sender_slots.release()

@@ -16,19 +16,19 @@ MAX_FREE_SPACE_DAYS = 365
 
 
 def set_repair_paused(
-    asker: Actor, name: str, *, hands_off: bool, generation: int | None = None
+    actor: Actor, name: str, *, hands_off: bool, generation: int | None = None
 ) -> Cluster:
     """Stop, or resume, everything that the panel does by itself."""
-    return change_cluster(asker, name, {"hands_off": hands_off}, generation)
+    return change_cluster(actor, name, {"hands_off": hands_off}, generation)
 
 
 def change_cluster(
-    asker: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
+    actor: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
 ) -> Cluster:
     """Change `hands_off`; `replace_after`, the minutes after which the panel replaces a
     lost member by itself; or `free_space_days`, after which it makes room in the
     database. None is never."""
-    authorize(asker)
+    authorize(actor)
     if problems := tuple(_validate_changes(changes)):
         raise SpecError(problems)
     cluster = find_cluster(name)

@@ -21,47 +21,47 @@ from clusters.queries.snapshot_places import destination_name_problems, find_des
 from clusters.queries.snapshots import get_snapshot
 
 
-def add_destination(asker: Actor, request: DestinationRequest) -> Place:
+def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     """Remember it; a worker opens it at once, and copies what there is."""
-    authorize(asker)
+    authorize(actor)
     request = replace(request, where=parse_address(request.where))
-    if wrong := (
+    if errors := (
         *destination_problems(request),
         *destination_name_problems(request.name),
     ):
-        raise SpecError(wrong)
+        raise SpecError(errors)
     _reject_snapshot_folder(request)
-    place = Place(
+    destination = Place(
         name=request.name,
         where=asdict(request.where),
         is_encrypted=bool(request.secrets.passphrase),
-        created_by=asker.user,
+        created_by=actor.user,
     ).seal_secrets(request.secrets)
     try:
         with transaction.atomic():
-            place.save(force_insert=True)
+            destination.save(force_insert=True)
     except IntegrityError as error:  # a neighbour took the name just now
         raise SpecError(destination_name_problems(request.name)) from error
     transaction.on_commit(enqueue_snapshot_maintenance)
-    return place
+    return destination
 
 
 def _reject_snapshot_folder(request: DestinationRequest) -> None:
     """The originals would count as their own copies, and the disk cap deletes those."""
     if request.where.is_bucket:
         return
-    own = os.path.realpath(Path(settings.PANEL_HOME) / FOLDER)
-    if Path(os.path.realpath(request.where.address)).is_relative_to(own):
+    snapshot_folder = os.path.realpath(Path(settings.PANEL_HOME) / FOLDER)
+    if Path(os.path.realpath(request.where.address)).is_relative_to(snapshot_folder):
         text = say("This is the panel's own snapshot folder. Choose another folder.")
         raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
 
 
-def change_key(asker: Actor, name: str, access_key: str, secret_key: str) -> Place:
+def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
     """The one by which a bucket lets the panel in: keys end, and are replaced."""
-    authorize(asker)
-    place = find_destination(name)
+    authorize(actor)
+    destination = find_destination(name)
     try:
-        known = place.secrets
+        known = destination.secrets
     except DecryptionError as error:
         text = say(
             "The destination's keys cannot be decrypted. Remove the destination and "
@@ -70,35 +70,35 @@ def change_key(asker: Actor, name: str, access_key: str, secret_key: str) -> Pla
         problem = Problem(field="secret_key", code=error.code, text=text)
         raise SpecError([problem]) from error
     secrets = replace(known, access_key=access_key, secret_key=secret_key)
-    if not place.address.is_bucket:
+    if not destination.address.is_bucket:
         text = say("A folder destination has no access key.")
         raise SpecError([Problem(field="access_key", code="key_unused", text=text)])
-    if wrong := tuple(key_problems(place.address, secrets)):
-        raise SpecError(wrong)
-    place.seal_secrets(secrets).save(update_fields=["sealed_secrets"])
-    return _sync_now(place)
+    if errors := tuple(key_problems(destination.address, secrets)):
+        raise SpecError(errors)
+    destination.seal_secrets(secrets).save(update_fields=["sealed_secrets"])
+    return _sync_now(destination)
 
 
-def check_destination(asker: Actor, name: str) -> Place:
+def check_destination(actor: Actor, name: str) -> Place:
     """Have a worker go there now, and see what lies there."""
-    authorize(asker, AccessLevel.VIEW)
+    authorize(actor, AccessLevel.VIEW)
     return _sync_now(find_destination(name))
 
 
-def remove_destination(asker: Actor, name: str, *, confirm: str) -> None:
+def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     """The panel forgets it; what lies there stays."""
-    authorize(asker)
-    place = find_destination(name)
-    if confirm != place.name:
-        text = say("Type {name} to confirm.", name=place.name)
+    authorize(actor)
+    destination = find_destination(name)
+    if confirm != destination.name:
+        text = say("Type {name} to confirm.", name=destination.name)
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
-    place.delete()
+    destination.delete()
     transaction.on_commit(enqueue_snapshot_maintenance)
 
 
-def fetch_snapshot(asker: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
+def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     """Copy one that is only at another place to the panel's disk."""
-    authorize(asker)
+    authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.is_here:
         return row
@@ -111,10 +111,10 @@ def fetch_snapshot(asker: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     return row
 
 
-def _sync_now(place: Place) -> Place:
-    Place.objects.filter(pk=place.pk).update(
+def _sync_now(destination: Place) -> Place:
+    Place.objects.filter(pk=destination.pk).update(
         failures=0, next_try_at=None, listed_at=None, rejects_checksums=False
     )
     transaction.on_commit(enqueue_snapshot_maintenance)
-    place.refresh_from_db()
-    return place
+    destination.refresh_from_db()
+    return destination

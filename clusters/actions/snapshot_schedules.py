@@ -15,7 +15,7 @@ from clusters.queries.snapshot_schedules import preview_schedule
 
 
 def change_schedule(
-    asker: Actor,
+    actor: Actor,
     name: str,
     changes: Mapping[str, int | None],
     *,
@@ -26,11 +26,11 @@ def change_schedule(
     SpecError names the snapshots that the new rule would delete, until that is
     accepted.
     """
-    authorize(asker)
+    authorize(actor)
     cluster = find_cluster(name)
     found = preview_schedule(name, changes)
-    if wrong := unaccepted_problems(found.problems, accept):
-        raise SpecError(wrong)
+    if errors := unaccepted_problems(found.problems, accept):
+        raise SpecError(errors)
     rows = SnapshotSchedule.objects
     if found.hours is None:
         rows.filter(cluster=cluster).delete()

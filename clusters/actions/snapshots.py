@@ -42,35 +42,37 @@ class SnapshotFile:
     size: int
 
 
-def take_snapshot(asker: Actor, name: str) -> Operation:
+def take_snapshot(actor: Actor, name: str) -> Operation:
     """Copy what a cluster holds to the panel's disk. One that the panel has just begun
     by itself gives way."""
-    authorize(asker)
+    authorize(actor)
     request = {"name": name}
     return run_idempotent(
-        asker, OperationKind.SNAPSHOT, request, partial(_take, asker, request)
+        actor, OperationKind.SNAPSHOT, request, partial(_take, actor, request)
     )
 
 
-def _take(asker: Actor, request: Mapping[str, Any]) -> Operation:
+def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:
     cluster = find_cluster(request["name"])
     running = get_active_operation(cluster.name)
     # A repair does not: its members are wanted more.
-    yields = running if running and running.kind in READ_ONLY_KINDS else None
-    return start_preempting(asker, OperationKind.SNAPSHOT, cluster, request, yields)
+    preemptible = running if running and running.kind in READ_ONLY_KINDS else None
+    return start_preempting(
+        actor, OperationKind.SNAPSHOT, cluster, request, preemptible
+    )
 
 
-def pin_snapshot(asker: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
+def pin_snapshot(actor: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
     """Keep one whatever the rule of its cluster says, or no longer."""
-    authorize(asker)
+    authorize(actor)
     return _update_snapshot(snapshot_id, pinned=pinned)
 
 
 def delete_snapshot(
-    asker: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
+    actor: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
 ) -> Snapshot:
     """Its files are gone in a moment, and nothing brings them back."""
-    authorize(asker)
+    authorize(actor)
     if get_snapshot(snapshot_id).key in get_keys_in_use():
         raise ConflictError(
             say("An operation in progress uses this snapshot."),
@@ -86,18 +88,18 @@ def delete_snapshot(
         return _update_snapshot(snapshot_id, deleted_at=Now())
 
 
-def adopt_snapshot_folder(asker: Actor) -> Path:
+def adopt_snapshot_folder(actor: Actor) -> Path:
     """Make this process's snapshot folder the panel's. No file is deleted."""
-    authorize(asker)
+    authorize(actor)
     root = Path(settings.PANEL_HOME) / FOLDER
     adopt_folder(root)
     transaction.on_commit(enqueue_snapshot_maintenance)
     return root
 
 
-def open_snapshot(asker: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
+def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
     """The file, for whoever may change its cluster: it holds every key and value."""
-    if asker.user is not None and is_viewer(asker.user):
+    if actor.user is not None and is_viewer(actor.user):
         raise PanelError(
             say(
                 "Viewers cannot download snapshots, which contain all of a cluster's "
@@ -106,7 +108,7 @@ def open_snapshot(asker: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
             code="only_looks",
             advice=say("Ask an admin for the Operator role."),
         )
-    authorize(asker)
+    authorize(actor)
     row = get_snapshot(snapshot_id)
     if not row.is_here:
         raise NotFoundError(

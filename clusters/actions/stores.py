@@ -24,9 +24,9 @@ _STORE_FIELD_BY_CLUSTER_FIELD = {
 }
 
 
-def create_managed_store(asker: Actor, request: StoreRequest) -> Operation:
+def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
     """Have the panel run one etcd as a store; it is built like a cluster of one."""
-    authorize(asker)
+    authorize(actor)
     problems = tuple(managed_store_problems(request))
     if problems:
         raise SpecError(problems)
@@ -34,7 +34,7 @@ def create_managed_store(asker: Actor, request: StoreRequest) -> Operation:
         with transaction.atomic():
             # Asked again with the same key, it stays as somebody may have changed it.
             is_new = not Store.objects.filter(name=request.name).exists()
-            operation = create_cluster(asker, build_store_cluster_request(request))
+            operation = create_cluster(actor, build_store_cluster_request(request))
             if request.anonymous and is_new:
                 Store.objects.filter(name=request.name).update(anonymous=True)
     except SpecError as error:
@@ -68,9 +68,9 @@ def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
     )
 
 
-def add_external_store(asker: Actor, request: StoreRequest) -> Store:
+def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     """Remember a store that is there already; a worker looks at it at once."""
-    authorize(asker)
+    authorize(actor)
     problems = (*external_store_problems(request), *name_problems(request.name))
     if problems:
         raise SpecError(problems)
@@ -79,7 +79,7 @@ def add_external_store(asker: Actor, request: StoreRequest) -> Store:
         protocol=request.protocol,
         member_url=request.member_url,
         panel_url=request.panel_url,
-        created_by=asker.user,
+        created_by=actor.user,
     ).seal_access(request.access)
     try:
         with transaction.atomic():
@@ -90,29 +90,29 @@ def add_external_store(asker: Actor, request: StoreRequest) -> Store:
     return store
 
 
-def check_store(asker: Actor, name: str) -> Store:
+def check_store(actor: Actor, name: str) -> Store:
     """Have a worker look at a store again."""
-    authorize(asker, AccessLevel.VIEW)
+    authorize(actor, AccessLevel.VIEW)
     store = _find_store(name)
     enqueue_store_check(store.pk)
     return store
 
 
-def change_store(asker: Actor, name: str, *, anonymous: bool) -> Store:
+def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
     """Let anybody who reaches the panel ask /new for tokens of a store, or not."""
-    authorize(asker)
+    authorize(actor)
     store = _find_store(name)
     store.anonymous = anonymous
     store.save(update_fields=["anonymous"])
     return store
 
 
-def delete_store(asker: Actor, name: str, *, confirm: str) -> Operation | None:
+def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     """Let a store go; one that the panel runs is deleted like a cluster.
 
     ConflictError while members of a cluster are registering there.
     """
-    authorize(asker)
+    authorize(actor)
     if confirm != name:
         text = say(
             "Type {name} to confirm: its tokens will be deleted.", name=name[:60]
@@ -121,7 +121,7 @@ def delete_store(asker: Actor, name: str, *, confirm: str) -> Operation | None:
     store = _find_store(name)
     require_store_unused(name)
     if store.cluster is not None:
-        return delete_cluster(asker, name, confirm=confirm)
+        return delete_cluster(actor, name, confirm=confirm)
     store.delete()
     return None
 

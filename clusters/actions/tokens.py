@@ -33,22 +33,22 @@ def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
 
 
 def new_api_token(
-    asker: Actor, name: str, *, days: int = DEFAULT_DAYS, username: str = ""
+    actor: Actor, name: str, *, days: int = DEFAULT_DAYS, username: str = ""
 ) -> str:
     """A token of the asker's own; it may do what its user may, so no more than look
     for one who may only look. A superuser may make one for another user."""
-    own = asker.user.get_username() if asker.user else ""
-    is_own = username in {"", own}
-    authorize(asker, AccessLevel.VIEW if is_own else AccessLevel.MANAGE_USERS)
-    return create_token(username or own, name, days=days)
+    actor_name = actor.user.get_username() if actor.user else ""
+    is_own = username in {"", actor_name}
+    authorize(actor, AccessLevel.VIEW if is_own else AccessLevel.MANAGE_USERS)
+    return create_token(username or actor_name, name, days=days)
 
 
-def revoke_api_token(asker: Actor, token_key: str) -> ApiToken:
+def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
     """End a token at once: one of the asker's own, or any for a superuser."""
-    authorize(asker, AccessLevel.VIEW)
+    authorize(actor, AccessLevel.VIEW)
     tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
-    if asker.user is not None and not asker.user.is_superuser:
-        tokens = tokens.filter(user=asker.user)
+    if actor.user is not None and not actor.user.is_superuser:
+        tokens = tokens.filter(user=actor.user)
     token: ApiToken | None = tokens.first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")

@@ -17,7 +17,7 @@ from clusters.queries.places import discovery_resources
 from clusters.queries.restoring_new import request_from_snapshot
 
 
-def verify_uploaded_snapshot(asker: Actor, row: Snapshot) -> Operation:
+def verify_uploaded_snapshot(actor: Actor, row: Snapshot) -> Operation:
     """SpecError while there is no host for it; ConflictError if it wants a login."""
     if row.manifest["authentication"]:
         raise ConflictError(
@@ -30,16 +30,16 @@ def verify_uploaded_snapshot(asker: Actor, row: Snapshot) -> Operation:
         )
     request = {"name": row.cluster_name, "snapshot": row.key}
     return run_idempotent(
-        asker, OperationKind.PROVE, request, partial(_start, asker, row, request)
+        actor, OperationKind.PROVE, request, partial(_start, actor, row, request)
     )
 
 
-def _start(asker: Actor, row: Snapshot, request: Mapping[str, Any]) -> Operation:
-    like = request_from_snapshot(row, row.cluster_name, (), ())
-    spec = build_spec(like, host_candidates(), discovery_resources())
+def _start(actor: Actor, row: Snapshot, request: Mapping[str, Any]) -> Operation:
+    cluster_request = request_from_snapshot(row, row.cluster_name, (), ())
+    spec = build_spec(cluster_request, host_candidates(), discovery_resources())
     with transaction.atomic():
         operation = start_operation(
-            asker, OperationKind.PROVE, row.cluster_name, request
+            actor, OperationKind.PROVE, row.cluster_name, request
         )
         operation.request = {**request, "spec": spec.as_json()}
         operation.save(update_fields=["request"])

@@ -40,10 +40,10 @@ class Upload:
     """A file on its way. It is a snapshot of the panel once it is kept."""
 
     def __init__(
-        self, folder: SnapshotFolder, arrival: IncomingSnapshot, name: str
+        self, folder: SnapshotFolder, incoming: IncomingSnapshot, name: str
     ) -> None:
         self._folder = folder
-        self._incoming = arrival
+        self._incoming = incoming
         self._name = name
 
     def write(self, piece: bytes) -> None:
@@ -65,24 +65,24 @@ class Upload:
             text = say("The data in this file is damaged. Upload another snapshot.")
             raise upload_error("snapshot_damaged", text) from error
         _require_known_version(found)
-        called = name or self._name or _name_from_filename(file)
-        taken = _build_manifest(called, found, self._incoming)
-        self._folder.store_upload(taken, self._incoming.path)
+        cluster_name = name or self._name or _name_from_filename(file)
+        manifest = _build_manifest(cluster_name, found, self._incoming)
+        self._folder.store_upload(manifest, self._incoming.path)
         # A worker may have found it by now.
-        row = Snapshot.of(taken.key, taken)
+        row = Snapshot.of(manifest.key, manifest)
         Snapshot.objects.bulk_create([row], ignore_conflicts=True)
         return Snapshot.objects.get(pk=row.pk)
 
 
 def upload_snapshot(
-    asker: Actor, *, name: str = "", size: int = 0
+    actor: Actor, *, name: str = "", size: int = 0
 ) -> AbstractContextManager[Upload]:
     """Begin to take one in; what is not kept in the end leaves nothing.
 
     `name` is what its cluster is called here, `size` how many bytes are to come, where
     that is known.
     """
-    authorize(asker)
+    authorize(actor)
     _validate_name(name)
     return _open_upload(name, size)
 
@@ -94,10 +94,10 @@ def _open_upload(name: str, size: int) -> Iterator[Upload]:
         require_folder(folder.root)
     except BackendError as error:
         raise ConflictError(error.text, code=error.code, advice=error.advice) from error
-    room = get_available_bytes("", settings.PANEL_SNAPSHOTS_GB * _GB)
-    with folder.uploads.receive(room) as arrival:
-        arrival.expect(size)
-        yield Upload(folder, arrival, name)
+    capacity = get_available_bytes("", settings.PANEL_SNAPSHOTS_GB * _GB)
+    with folder.uploads.receive(capacity) as incoming:
+        incoming.expect(size)
+        yield Upload(folder, incoming, name)
 
 
 def _validate_name(name: str) -> None:
@@ -105,8 +105,8 @@ def _validate_name(name: str) -> None:
     if not name:
         return
     if not is_dns_label(name):
-        wrong = Problem(field="name", code="name_invalid", text=dns_label_message())
-        raise SpecError([wrong])
+        problem = Problem(field="name", code="name_invalid", text=dns_label_message())
+        raise SpecError([problem])
     if problems := name_problems(name):
         raise SpecError(problems)
 
@@ -125,15 +125,15 @@ def _require_known_version(found: SnapshotContents) -> None:
 
 def _name_from_filename(file: str) -> str:
     stem = _DOWNLOAD_SUFFIX.sub("", _SUFFIXES.sub("", PurePath(file).stem)).lower()
-    written = re.sub(r"[^a-z0-9]+", "-", stem).lstrip("-0123456789")
-    name = written[:_MAX_NAME_LENGTH].rstrip("-")
+    slug = re.sub(r"[^a-z0-9]+", "-", stem).lstrip("-0123456789")
+    name = slug[:_MAX_NAME_LENGTH].rstrip("-")
     if not is_dns_label(name):
         return _DEFAULT_NAME
     return free_name(name) if is_taken(name) else name
 
 
 def _build_manifest(
-    name: str, found: SnapshotContents, arrival: IncomingSnapshot
+    name: str, found: SnapshotContents, incoming: IncomingSnapshot
 ) -> Manifest:
     return Manifest(
         cluster=name,
@@ -145,7 +145,7 @@ def _build_manifest(
         hash_kv=0,
         keys=found.keys,
         members=dict.fromkeys(found.members, DataComparison.UNKNOWN.value),
-        has_quorum=not arrival.is_member_database,
+        has_quorum=not incoming.is_member_database,
         member="",
         member_id="",
         raft_term=found.raft_term,
@@ -153,7 +153,7 @@ def _build_manifest(
         authentication=found.authentication,
         create={"name": name, "size": 3},
         operation="",
-        size=arrival.size,
-        sha256=arrival.sha256,
+        size=incoming.size,
+        sha256=incoming.sha256,
         uploaded=True,
     )

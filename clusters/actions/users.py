@@ -25,31 +25,31 @@ class UserRequest:
     is_active: bool = True
 
 
-def create_user(asker: Actor, request: UserRequest) -> User:
+def create_user(actor: Actor, request: UserRequest) -> User:
     """A user without a password; `password_link` lets them choose one."""
-    authorize(asker, AccessLevel.MANAGE_USERS)
+    authorize(actor, AccessLevel.MANAGE_USERS)
     user = User()
     user.set_unusable_password()
     return _save_user(user, request)
 
 
-def change_user(asker: Actor, user_id: int, request: UserRequest) -> User:
+def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
     """Rename a user, give another role, or shut them out at once.
 
     ConflictError when nobody would be left who can manage users.
     """
-    authorize(asker, AccessLevel.MANAGE_USERS)
+    authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
         user = _find_user(user_id)
-        stays = request.is_active and request.role == UserRole.SUPERUSER
-        if not stays:
+        stays_superuser = request.is_active and request.role == UserRole.SUPERUSER
+        if not stays_superuser:
             require_other_superuser(user)
         return _save_user(user, request)
 
 
-def delete_user(asker: Actor, user_id: int, *, confirm: str) -> None:
+def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
     """Delete a user and their API tokens; the log of operations keeps the name."""
-    authorize(asker, AccessLevel.MANAGE_USERS)
+    authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
         user = _find_user(user_id)
         if confirm != user.username:
@@ -59,15 +59,15 @@ def delete_user(asker: Actor, user_id: int, *, confirm: str) -> None:
         user.delete()
 
 
-def password_link(asker: Actor, user_id: int) -> tuple[str, str]:
+def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
     """The two parts of an address at which a user sets a password, once.
 
     The present password works until then.
     """
-    authorize(asker, AccessLevel.MANAGE_USERS)
+    authorize(actor, AccessLevel.MANAGE_USERS)
     user = _find_user(user_id)
-    number = urlsafe_base64_encode(force_bytes(user.pk))
-    return number, default_token_generator.make_token(user)
+    uid = urlsafe_base64_encode(force_bytes(user.pk))
+    return uid, default_token_generator.make_token(user)
 
 
 def require_other_superuser(user: User) -> None:
@@ -113,23 +113,23 @@ def _save_user(user: User, request: UserRequest) -> User:
     try:
         with transaction.atomic():
             user.save()
-            set_viewer(user, looks=request.role == UserRole.VIEWER)
+            set_viewer(user, viewer=request.role == UserRole.VIEWER)
     except IntegrityError as error:  # somebody took the name just now
         raise _name_taken_error(user.username) from error
     return user
 
 
-def set_viewer(user: User, *, looks: bool) -> None:
+def set_viewer(user: User, *, viewer: bool) -> None:
     """Store whether a user may only look."""
-    if looks:
+    if viewer:
         Restriction.objects.get_or_create(user=user)
     else:
         Restriction.objects.filter(user=user).delete()
     user.refresh_from_db()
 
 
-def _validate_username(written: str, user: User) -> str:
-    name = User.normalize_username(written)
+def _validate_username(raw_name: str, user: User) -> str:
+    name = User.normalize_username(raw_name)
     try:
         User(username=name).clean_fields(exclude={"password"})
     except ValidationError as error:

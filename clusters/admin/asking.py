@@ -35,13 +35,13 @@ def get_actor(request: HttpRequest, key: str = "") -> Actor:
     return Actor(user=request.user, via=Via.ADMIN, key=key)
 
 
-def format_error(refusal: PanelError) -> SafeString:
+def format_error(error: PanelError) -> SafeString:
     """A refusal for a person: what, what to do, what differs, and what is running."""
-    words = " ".join(filter(None, [translate(refusal.text), translate(refusal.advice)]))
-    extra = refusal.extra if isinstance(refusal, ConflictError) else {}
+    message = " ".join(filter(None, [translate(error.text), translate(error.advice)]))
+    extra = error.extra if isinstance(error, ConflictError) else {}
     if "operation" in extra:
-        return _with_operation_link(words, extra["operation"])
-    return format_html("{} {}", words, _format_difference(extra.get("difference")))
+        return _with_operation_link(message, extra["operation"])
+    return format_html("{} {}", message, _format_difference(extra.get("difference")))
 
 
 def _format_difference(found: object) -> str:
@@ -64,25 +64,27 @@ def _format_value(value: object) -> str:
     return (_("yes") if value else _("no")) if isinstance(value, bool) else str(value)
 
 
-def _with_operation_link(words: str, operation_id: object) -> SafeString:
+def _with_operation_link(message: str, operation_id: object) -> SafeString:
     url = operation_url(operation_id)
-    return format_html('{} <a href="{}">{}</a>', words, url, _("View progress"))
+    return format_html('{} <a href="{}">{}</a>', message, url, _("View progress"))
 
 
 def format_started(operation: Operation) -> SafeString:
-    words = _("Requested: %(kind)s of %(cluster)s.") % {
+    message = _("Requested: %(kind)s of %(cluster)s.") % {
         "cluster": operation.cluster_name,
         "kind": operation.get_kind_display(),
     }
-    return _with_operation_link(words, operation.pk)
+    return _with_operation_link(message, operation.pk)
 
 
 def apply_to_each(
-    request: HttpRequest, rows: Iterable[_Row], ask: Callable[[_Row], SafeString | str]
+    request: HttpRequest,
+    rows: Iterable[_Row],
+    apply: Callable[[_Row], SafeString | str],
 ) -> None:
     """Ask the desk about each row by itself; one refusal does not stop the others."""
     for row in rows:
         try:
-            messages.success(request, ask(row))
-        except PanelError as refusal:
-            messages.error(request, format_html("“{}”: {}", row, format_error(refusal)))
+            messages.success(request, apply(row))
+        except PanelError as error:
+            messages.error(request, format_html("“{}”: {}", row, format_error(error)))

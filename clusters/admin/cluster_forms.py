@@ -72,13 +72,13 @@ class DatalistInput(forms.TextInput):
     def render(
         self, name: str, value: Any, attrs: Any = None, renderer: Any = None
     ) -> SafeString:
-        marks = format_html_join(
+        options = format_html_join(
             "", '<option value="{}"></option>', ((v,) for v in self.values)
         )
         known = {**(attrs or {}), "list": f"{name}-values"}
         line = super().render(name, value, known, renderer)
         return format_html(
-            '{}<datalist id="{}-values">{}</datalist>', line, name, marks
+            '{}<datalist id="{}-values">{}</datalist>', line, name, options
         )
 
 
@@ -127,11 +127,11 @@ class ClusterCreateForm(forms.ModelForm):
 
     def _add_hosts(self) -> None:
         hosts = queries.host_list()
-        here = {version for host in hosts for version in host.versions}
-        known = {version for text in here if (version := known_version(text))}
+        installed = {version for host in hosts for version in host.versions}
+        known = {version for text in installed if (version := known_version(text))}
         newest = (line.newest for line in reversed(MINOR_RELEASES.values()))
-        offered = dict.fromkeys(map(str, (*sorted(known, reverse=True), *newest)))
-        self.fields["version"].widget = DatalistInput(offered)
+        suggestions = dict.fromkeys(map(str, (*sorted(known, reverse=True), *newest)))
+        self.fields["version"].widget = DatalistInput(suggestions)
         usable = [host.name for host in hosts if host.usable]
         self.fields["hosts"] = forms.MultipleChoiceField(
             label=_("Hosts"),
@@ -153,17 +153,19 @@ class ClusterCreateForm(forms.ModelForm):
         return cleaned
 
     def cluster_request(self) -> ClusterRequest:
-        answers = self.cleaned_data
-        given = {name: answers.get(f"{OPTION}{name}") for name in OPTIONS}
-        meeting = {name: answers.get(f"{DISCOVERY}{name}") for name in DISCOVERY_FIELDS}
+        cleaned = self.cleaned_data
+        given = {name: cleaned.get(f"{OPTION}{name}") for name in OPTIONS}
+        discovery = {
+            name: cleaned.get(f"{DISCOVERY}{name}") for name in DISCOVERY_FIELDS
+        }
         return ClusterRequest(
             **{
-                **with_field_defaults(CLUSTER_FIELDS, answers),
-                "accept": tuple(answers["accept"]),
+                **with_field_defaults(CLUSTER_FIELDS, cleaned),
+                "accept": tuple(cleaned["accept"]),
             },
             options={name: v for name, v in given.items() if v not in {None, ""}},
             discovery=DiscoveryRequest(
-                **with_field_defaults(DISCOVERY_FIELDS, meeting)
+                **with_field_defaults(DISCOVERY_FIELDS, discovery)
             ),
         )
 

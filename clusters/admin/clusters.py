@@ -192,8 +192,8 @@ class ClusterAdmin(ActionModelAdmin):
         change: bool,  # noqa: FBT001 (Django's signature)
     ) -> None:
         if isinstance(form, ClusterCreateForm):
-            who = get_actor(request, key=form.cleaned_data["key"])
-            operation = actions.create_cluster(who, form.cluster_request())
+            actor = get_actor(request, key=form.cleaned_data["key"])
+            operation = actions.create_cluster(actor, form.cluster_request())
             cast("ActionRequest", request).operation = operation
             obj.pk, obj.name = operation.cluster_id, operation.cluster_name
         elif changed := set(_AUTOMATION_FIELDS).intersection(form.changed_data):
@@ -227,9 +227,9 @@ class ClusterAdmin(ActionModelAdmin):
 
     @admin.action(permissions=["delete"], description=_("Delete the selected clusters"))
     def delete_clusters(
-        self, request: HttpRequest, chosen: QuerySet[Cluster]
+        self, request: HttpRequest, queryset: QuerySet[Cluster]
     ) -> HttpResponse | None:
-        return confirm_many(self, request, chosen)
+        return confirm_many(self, request, queryset)
 
     # Should Django ever find another way here, the desk refuses: no name was typed.
     def delete_model(self, request: HttpRequest, obj: Cluster) -> None:
@@ -242,17 +242,17 @@ class ClusterAdmin(ActionModelAdmin):
             self.delete_model(request, cluster)
 
     def get_actions(self, request: HttpRequest) -> dict[str, Any]:
-        offered = super().get_actions(request)
-        offered.pop("delete_selected", None)
-        return offered
+        available = super().get_actions(request)
+        available.pop("delete_selected", None)
+        return available
 
     # What else may be asked
 
     @admin.action(
         permissions=["add"], description=_("Retry the last operation if it failed")
     )
-    def create_again(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
-        def ask(cluster: Cluster) -> SafeString:
+    def create_again(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
+        def apply(cluster: Cluster) -> SafeString:
             latest = Operation.objects.filter(cluster_name=cluster.name).first()
             if latest is None:
                 raise NotFoundError(
@@ -262,20 +262,20 @@ class ClusterAdmin(ActionModelAdmin):
                 actions.retry_operation(get_actor(request), latest.pk)
             )
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["change"], description=_("Pause automatic repair"))
-    def take_hands_off(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
-        self._set_hands_off(request, chosen, hands_off=True)
+    def take_hands_off(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
+        self._set_hands_off(request, queryset, hands_off=True)
 
     @admin.action(permissions=["change"], description=_("Resume automatic repair"))
-    def put_hands_on(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
-        self._set_hands_off(request, chosen, hands_off=False)
+    def put_hands_on(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
+        self._set_hands_off(request, queryset, hands_off=False)
 
     def _set_hands_off(
-        self, request: HttpRequest, chosen: QuerySet[Cluster], *, hands_off: bool
+        self, request: HttpRequest, queryset: QuerySet[Cluster], *, hands_off: bool
     ) -> None:
-        def ask(cluster: Cluster) -> str:
+        def apply(cluster: Cluster) -> str:
             actions.set_repair_paused(
                 get_actor(request),
                 cluster.name,
@@ -283,40 +283,40 @@ class ClusterAdmin(ActionModelAdmin):
                 generation=cluster.generation,
             )
             self.log_change(request, cluster, [{"changed": {"fields": ["hands off"]}}])
-            words = (
+            message = (
                 gettext("Automatic repair paused: %s")
                 if hands_off
                 else gettext("Automatic repair resumed: %s")
             )
-            return words % cluster
+            return message % cluster
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(
         permissions=["change"],
         description=_("Accept the cluster ID and data that all members report now"),
     )
-    def accept_ids(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
-        def ask(cluster: Cluster) -> str:
+    def accept_ids(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
+        def apply(cluster: Cluster) -> str:
             accepted = actions.accept_cluster_id(get_actor(request), cluster.name)
             self.log_change(request, cluster, [{"changed": {"fields": ["cluster ID"]}}])
-            words = gettext("Cluster ID of %(name)s: %(id)s")
-            return words % {"name": cluster, "id": accepted.etcd_id}
+            message = gettext("Cluster ID of %(name)s: %(id)s")
+            return message % {"name": cluster, "id": accepted.etcd_id}
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["change"], description=_("Take a snapshot"))
-    def take_snapshots(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
-        def ask(cluster: Cluster) -> SafeString:
+    def take_snapshots(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
+        def apply(cluster: Cluster) -> SafeString:
             return format_started(
                 actions.take_snapshot(get_actor(request), cluster.name)
             )
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["change"], description=_("Replace the lost member"))
-    def replace_lost(self, request: HttpRequest, chosen: QuerySet[Cluster]) -> None:
-        def ask(cluster: Cluster) -> SafeString:
+    def replace_lost(self, request: HttpRequest, queryset: QuerySet[Cluster]) -> None:
+        def apply(cluster: Cluster) -> SafeString:
             members = queries.cluster_page(cluster.name).members
             lost = [m.name for m in members if m.remedy == Remedy.REPLACE]
             if not lost:
@@ -326,7 +326,7 @@ class ClusterAdmin(ActionModelAdmin):
                 actions.replace_member(get_actor(request), cluster.name, lost[0])
             )
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     # The list
 
@@ -342,8 +342,8 @@ class ClusterAdmin(ActionModelAdmin):
         """A cluster of one may be where the members of others meet."""
         if not cluster.serves:
             return "-"
-        words = gettext("discovery store (%s)") % cluster.serves
-        return row_link(getattr(cluster, "store", None), words)
+        message = gettext("discovery store (%s)") % cluster.serves
+        return row_link(getattr(cluster, "store", None), message)
 
     @admin.display(description=_("automatic repair paused"), ordering="hands_off")
     def is_hands_off(self, cluster: Cluster) -> str:

@@ -41,23 +41,23 @@ class DeletionForm(forms.Form):
 
     def clean(self) -> dict[str, Any]:
         """One wrong name stops them all: somebody is not looking."""
-        answers: dict[str, Any] = super().clean() or {}
-        typed = {c: answers.get(f"confirm_{c.pk}") for c in self.clusters}
+        cleaned: dict[str, Any] = super().clean() or {}
+        typed = {c: cleaned.get(f"confirm_{c.pk}") for c in self.clusters}
         for cluster, name in typed.items():
             if name and name != cluster.name:
-                words = _("The name does not match. Nothing was deleted.")
-                self.add_error(f"confirm_{cluster.pk}", words)
+                message = _("The name does not match. Nothing was deleted.")
+                self.add_error(f"confirm_{cluster.pk}", message)
         if not any(typed.values()):
-            words = _("Type the name of the cluster to delete.")
-            self.add_error(f"confirm_{self.clusters[0].pk}", words)
-        return answers
+            message = _("Type the name of the cluster to delete.")
+            self.add_error(f"confirm_{self.clusters[0].pk}", message)
+        return cleaned
 
     def lines(
         self,
     ) -> Iterator[tuple[Cluster, RemovalView, "BoundField", "BoundField"]]:
         for cluster in self.clusters:
-            name, seen = f"confirm_{cluster.pk}", f"generation_{cluster.pk}"
-            yield cluster, preview_removal(cluster.name), self[name], self[seen]
+            name, generation = f"confirm_{cluster.pk}", f"generation_{cluster.pk}"
+            yield cluster, preview_removal(cluster.name), self[name], self[generation]
 
     def chosen(self) -> list[Cluster]:
         return [c for c in self.clusters if self.cleaned_data[f"confirm_{c.pk}"]]
@@ -74,30 +74,30 @@ def confirm_one(
         return _render_page(admin, request, form)
     try:
         operation = _request_deletion(admin, request, form, cluster)
-    except PanelError as refusal:
-        messages.error(request, format_error(refusal))
+    except PanelError as error:
+        messages.error(request, format_error(error))
         cluster.refresh_from_db()
         return _render_page(admin, request, DeletionForm([cluster]))
     return HttpResponseRedirect(operation_url(operation.pk))
 
 
 def confirm_many(
-    admin: ModelAdmin, request: HttpRequest, chosen: QuerySet[Cluster]
+    admin: ModelAdmin, request: HttpRequest, queryset: QuerySet[Cluster]
 ) -> HttpResponse | None:
     """The same for several; None leads back to the list, which tells each answer."""
-    clusters = list(chosen[: MAX_CLUSTERS_AT_ONCE + 1])
+    clusters = list(queryset[: MAX_CLUSTERS_AT_ONCE + 1])
     if len(clusters) > MAX_CLUSTERS_AT_ONCE:
-        words = _("Choose at most %(most)s clusters at a time.")
-        messages.error(request, words % {"most": MAX_CLUSTERS_AT_ONCE})
+        message = _("Choose at most %(most)s clusters at a time.")
+        messages.error(request, message % {"most": MAX_CLUSTERS_AT_ONCE})
         return None
     form = DeletionForm(clusters, request.POST if "confirmed" in request.POST else None)
     if not form.is_valid():
         return _render_page(admin, request, form)
 
-    def ask(cluster: Cluster) -> "SafeString":
+    def apply(cluster: Cluster) -> "SafeString":
         return format_started(_request_deletion(admin, request, form, cluster))
 
-    apply_to_each(request, form.chosen(), ask)
+    apply_to_each(request, form.chosen(), apply)
     return None
 
 

@@ -54,12 +54,12 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
     )
 
     @admin.action(permissions=["burn"], description=_("Revoke"))
-    def burn(self, request: HttpRequest, chosen: QuerySet[DiscoveryToken]) -> None:
-        def ask(token: DiscoveryToken) -> str:
-            burnt = actions.discard_token(get_actor(request), token.pk)
-            return gettext("Revoked: %s") % burnt
+    def burn(self, request: HttpRequest, queryset: QuerySet[DiscoveryToken]) -> None:
+        def apply(token: DiscoveryToken) -> str:
+            revoked = actions.discard_token(get_actor(request), token.pk)
+            return gettext("Revoked: %s") % revoked
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[DiscoveryToken]:
         """A fresh token lets members register: not for those who may only look."""

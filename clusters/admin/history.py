@@ -56,8 +56,8 @@ class StepAdmin(ReadOnlyAdmin):
     @admin.display(description=_("step"), ordering="kind")
     def what(self, step: StepRecord) -> str:
         planned = step.to_step()
-        words = say("{step}: {cause}", step=planned.key, cause=planned.cause)
-        return translate(words)
+        label = say("{step}: {cause}", step=planned.key, cause=planned.cause)
+        return translate(label)
 
     @admin.display(description=_("operation"), ordering="operation__created_at")
     def of_operation(self, step: StepRecord) -> str:
@@ -127,5 +127,5 @@ class EventAdmin(ReadOnlyAdmin):
 
 
 def _operation_link(operation: Operation) -> str:
-    words = f"{operation.get_kind_display()} {operation.cluster_name}"
-    return row_link(operation, words)
+    label = f"{operation.get_kind_display()} {operation.cluster_name}"
+    return row_link(operation, label)

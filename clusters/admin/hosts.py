@@ -62,13 +62,13 @@ class HostForm(forms.ModelForm):
         return _validate_address(address) if address or is_new else address
 
 
-def _validate_address(written: str) -> str:
+def _validate_address(address: str) -> str:
     try:
-        url = engine_url(written)
+        url = engine_url(address)
     except BackendError as error:
-        said = (error.text, error.advice) if written else (error.advice,)
-        words = " ".join(map(translate, said))
-        raise ValidationError(words, code="address_invalid") from error
+        parts = (error.text, error.advice) if address else (error.advice,)
+        message = " ".join(map(translate, parts))
+        raise ValidationError(message, code="address_invalid") from error
     has_tls = any(os.environ.get(name) for name in TLS_VARIABLES)
     if url.startswith("tcp:") and not is_local_url(url) and not has_tls:
         raise ValidationError(
@@ -133,15 +133,15 @@ class HostAdmin(admin.ModelAdmin):
         return super().render_change_form(request, context, *args, **kwargs)
 
     @admin.action(description=_("Accept the new engine"))
-    def accept_engine(self, request: HttpRequest, chosen: QuerySet[Host]) -> None:
+    def accept_engine(self, request: HttpRequest, queryset: QuerySet[Host]) -> None:
         """After another engine was found at the address of a host."""
 
-        def ask(host: Host) -> str:
+        def apply(host: Host) -> str:
             accept_engine(get_actor(request), host.name)
-            words = gettext("Accepted the engine of %s. Checking the host again.")
-            return words % host.name
+            message = gettext("Accepted the engine of %s. Checking the host again.")
+            return message % host.name
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     # Removal
 
@@ -151,17 +151,17 @@ class HostAdmin(admin.ModelAdmin):
         """What was last seen goes along; members stand in the way."""
         hosts = list(objs)
         members = Member.objects.filter(host__in=hosts).select_related("cluster")
-        in_the_way = [
+        protected = [
             str(row_link(m, f"{m.host} / {m.cluster} / {m.name}")) for m in members
         ]
-        may = self.has_delete_permission(request)
-        lacking = set() if may else {str(self.opts.verbose_name)}
+        can_delete = self.has_delete_permission(request)
+        perms_needed = set() if can_delete else {str(self.opts.verbose_name)}
         names = [str(row_link(host)) for host in hosts]
         return (
             names,
             {str(self.opts.verbose_name_plural): len(hosts)},
-            lacking,
-            in_the_way,
+            perms_needed,
+            protected,
         )
 
     def delete_view(
@@ -202,17 +202,23 @@ class HostAdmin(admin.ModelAdmin):
 
     @admin.display(description=_("members"))
     def members_here(self, host: Host) -> str:
-        words = gettext("%(count)s members") % {"count": self.member_count(host)}
-        return list_link(Member, words, host__id__exact=host.pk)
+        message = gettext("%(count)s members") % {"count": self.member_count(host)}
+        return list_link(Member, message, host__id__exact=host.pk)
 
     @admin.display(description=_("last seen"))
     def seen(self, host: Host) -> str:
-        seen = getattr(host, "observation", None)
-        if seen is None:
+        observation = getattr(host, "observation", None)
+        if observation is None:
             return gettext("Not checked yet.")
-        said = [format_stored_text(seen.facts.get(name)) for name in ("reason", "cure")]
+        parts = [
+            format_stored_text(observation.facts.get(name))
+            for name in ("reason", "cure")
+        ]
         return " ".join(
-            [translate_code(seen.status), *(words for words in said if words != "-")]
+            [
+                translate_code(observation.status),
+                *(message for message in parts if message != "-"),
+            ]
         )
 
     @admin.display(description=_("engine"))
@@ -230,8 +236,8 @@ class HostAdmin(admin.ModelAdmin):
 
 
 def _facts(host: Host) -> dict[str, Any]:
-    seen = getattr(host, "observation", None)
-    return seen.facts if seen else {}
+    observation = getattr(host, "observation", None)
+    return observation.facts if observation else {}
 
 
 _HOST_IN_USE = _("Nothing was deleted: the host has just been given a member.")

@@ -12,18 +12,18 @@ def operation_url(operation_id: object) -> str:
     return reverse("operation", args=[operation_id])
 
 
-def row_link(row: Model | None, words: object = "") -> SafeString | str:
+def row_link(row: Model | None, label: object = "") -> SafeString | str:
     """A link to a row's own page in the admin site; a dash when there is no row."""
     if row is None:
         return "-"
     url = reverse(f"admin:{_admin_url_prefix(type(row))}_change", args=[quote(row.pk)])
-    return format_html('<a href="{}">{}</a>', url, words or row)
+    return format_html('<a href="{}">{}</a>', url, label or row)
 
 
-def list_link(model: type[Model], words: object, **filters: str | int) -> SafeString:
+def list_link(model: type[Model], label: object, **filters: str | int) -> SafeString:
     """A link to a filtered list in the admin site."""
     url = reverse(f"admin:{_admin_url_prefix(model)}_changelist")
-    return format_html('<a href="{}?{}">{}</a>', url, urlencode(filters), words)
+    return format_html('<a href="{}?{}">{}</a>', url, urlencode(filters), label)
 
 
 def _admin_url_prefix(model: type[Model]) -> str:

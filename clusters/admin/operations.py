@@ -125,18 +125,18 @@ class OperationAdmin(ReadOnlyAdmin):
     )
 
     @admin.action(permissions=["ask"], description=_("Retry"))
-    def retry(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
-        def ask(operation: Operation) -> SafeString:
+    def retry(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
+        def apply(operation: Operation) -> SafeString:
             _check_permission(request, operation)
             return format_started(
                 actions.retry_operation(get_actor(request), operation.pk)
             )
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["ask"], description=_("Cancel"))
-    def cancel(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
-        def ask(operation: Operation) -> str:
+    def cancel(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
+        def apply(operation: Operation) -> str:
             _check_permission(request, operation)
             actions.cancel_operation(get_actor(request), operation.pk)
             return gettext(
@@ -144,39 +144,39 @@ class OperationAdmin(ReadOnlyAdmin):
                 "It stops after the current step."
             ) % {"cluster": operation.cluster_name}
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["ask"], description=_("Pause"))
-    def pause(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
-        def ask(operation: Operation) -> str:
+    def pause(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
+        def apply(operation: Operation) -> str:
             _check_permission(request, operation)
             actions.pause_operation(get_actor(request), operation.pk)
-            words = gettext(
+            message = gettext(
                 "%(cluster)s: the operation will pause before the next member."
             )
-            return words % {"cluster": operation.cluster_name}
+            return message % {"cluster": operation.cluster_name}
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["ask"], description=_("Resume"))
-    def resume(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
-        def ask(operation: Operation) -> str:
+    def resume(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
+        def apply(operation: Operation) -> str:
             _check_permission(request, operation)
             actions.resume_operation(get_actor(request), operation.pk)
-            words = gettext("%(cluster)s: the operation was resumed.")
-            return words % {"cluster": operation.cluster_name}
+            message = gettext("%(cluster)s: the operation was resumed.")
+            return message % {"cluster": operation.cluster_name}
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["ask"], description=_("Roll back the latest member"))
-    def take_back(self, request: HttpRequest, chosen: QuerySet[Operation]) -> None:
-        def ask(operation: Operation) -> str:
+    def take_back(self, request: HttpRequest, queryset: QuerySet[Operation]) -> None:
+        def apply(operation: Operation) -> str:
             _check_permission(request, operation)
             actions.roll_back_member(get_actor(request), operation.pk)
-            words = gettext("%(cluster)s: one member is being rolled back.")
-            return words % {"cluster": operation.cluster_name}
+            message = gettext("%(cluster)s: one member is being rolled back.")
+            return message % {"cluster": operation.cluster_name}
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     def has_ask_permission(self, request: HttpRequest) -> bool:
         return any(map(request.user.has_perm, map(_permission, OPERATIONS)))
@@ -214,8 +214,8 @@ class OperationAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("log"))
     def log(self, operation: Operation) -> SafeString:
-        words = gettext("%(count)s lines") % {"count": operation.last_event}
-        return list_link(Event, words, operation__id__exact=str(operation.pk))
+        message = gettext("%(count)s lines") % {"count": operation.last_event}
+        return list_link(Event, message, operation__id__exact=str(operation.pk))
 
     @admin.display(description=_("explanation"))
     def why(self, operation: Operation) -> str:

@@ -27,21 +27,21 @@ class DestinationAdmin(ReadOnlyAdmin):
         return request.user.has_perm("clusters.change_place")
 
     @admin.action(permissions=["look"], description=_("Check now"))
-    def look(self, request: HttpRequest, chosen: QuerySet[Place]) -> None:
-        def ask(place: Place) -> str:
-            actions.check_destination(get_actor(request), place.name)
-            return gettext("Checking the destination %s.") % place
+    def look(self, request: HttpRequest, queryset: QuerySet[Place]) -> None:
+        def apply(destination: Place) -> str:
+            actions.check_destination(get_actor(request), destination.name)
+            return gettext("Checking the destination %s.") % destination
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.display(description=_("address"))
-    def address(self, place: Place) -> str:
-        return place.address.address
+    def address(self, destination: Place) -> str:
+        return destination.address.address
 
     @admin.display(description=_("reason"))
-    def why(self, place: Place) -> str:
-        return format_stored_text(place.reason)
+    def why(self, destination: Place) -> str:
+        return format_stored_text(destination.reason)
 
     @admin.display(description=_("what to do"))
-    def todo(self, place: Place) -> str:
-        return format_stored_text(place.cure)
+    def todo(self, destination: Place) -> str:
+        return format_stored_text(destination.cure)

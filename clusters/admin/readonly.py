@@ -74,8 +74,8 @@ class ValuesFilter(admin.AllValuesFieldListFilter):
 
 def format_status(row: Model) -> str:
     """What was last seen of a row."""
-    seen = getattr(row, "observation", None)
-    return _status_label(seen.status) if seen else "-"
+    observation = getattr(row, "observation", None)
+    return _status_label(observation.status) if observation else "-"
 
 
 def _status_label(status: str) -> str:
@@ -106,8 +106,8 @@ def format_json(value: object) -> SafeString | str:
     """Stored data as indented JSON."""
     if not value:
         return "-"
-    written = json.dumps(value, indent=2, ensure_ascii=False, sort_keys=True)
-    return format_html(_SCROLLABLE_PRE, written)
+    text = json.dumps(value, indent=2, ensure_ascii=False, sort_keys=True)
+    return format_html(_SCROLLABLE_PRE, text)
 
 
 def format_lines(lines: Sequence[str]) -> SafeString | str:

@@ -25,36 +25,36 @@ class ActionModelAdmin(admin.ModelAdmin):
         """When the desk refuses, nothing was written: the same form comes again."""
         try:
             return super().changeform_view(request, object_id, form_url, extra_context)
-        except PanelError as refusal:
-            cast("ActionRequest", request).refusal = refusal
+        except PanelError as error:
+            cast("ActionRequest", request).refusal = error
             return super().changeform_view(request, object_id, form_url, extra_context)
 
 
 def form_with_error(form: type[forms.ModelForm], request: HttpRequest) -> type[Any]:
     """The form, which knows what the desk said to it before."""
-    refusal = getattr(request, "refusal", None)
-    return type(form.__name__, (form,), {"refusal": refusal})
+    error = getattr(request, "refusal", None)
+    return type(form.__name__, (form,), {"refusal": error})
 
 
 def add_action_errors(
     form: forms.ModelForm,
-    refusal: PanelError | None,
+    error: PanelError | None,
     prefixes: Mapping[str, str] | None = None,
 ) -> None:
     """Each complaint of the desk at its field; otherwise above all of them.
 
     `prefixes` says how the form names the fields within another field.
     """
-    for field, words in _field_errors(refusal):
+    for field, message in _field_errors(error):
         name = field
-        for inner, written in (prefixes or {}).items():
-            name = name.replace(inner, written)
-        form.add_error(name if name in form.fields else None, words)
+        for inner, prefix in (prefixes or {}).items():
+            name = name.replace(inner, prefix)
+        form.add_error(name if name in form.fields else None, message)
 
 
-def _field_errors(refusal: PanelError | None) -> Iterator[tuple[str, str]]:
-    if isinstance(refusal, SpecError):
-        for problem in refusal.problems:
+def _field_errors(error: PanelError | None) -> Iterator[tuple[str, str]]:
+    if isinstance(error, SpecError):
+        for problem in error.problems:
             yield problem.field, translate(problem.text)
-    elif refusal is not None:
-        yield "", format_error(refusal)
+    elif error is not None:
+        yield "", format_error(error)

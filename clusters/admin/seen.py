@@ -75,8 +75,8 @@ class MemberAdmin(ReadOnlyAdmin):
     @admin.display(description=_("ports"))
     def ports(self, member: Member) -> str:
         ports = member.leases.values_list("port", flat=True)
-        words = ", ".join(map(str, sorted(ports))) or "-"
-        return list_link(PortLease, words, member__id__exact=member.pk)
+        label = ", ".join(map(str, sorted(ports))) or "-"
+        return list_link(PortLease, label, member__id__exact=member.pk)
 
 
 @admin.register(Observation)
@@ -102,18 +102,21 @@ class ObservationAdmin(ReadOnlyAdmin):
         return ("seen_as",)
 
     @admin.display(description=_("subject"))
-    def subject(self, seen: Observation) -> str:
-        if seen.member is not None:
-            return row_link(seen.member, f"{seen.member.cluster} / {seen.member}")
-        return row_link(seen.cluster or seen.host or seen.store)
+    def subject(self, observation: Observation) -> str:
+        if observation.member is not None:
+            return row_link(
+                observation.member,
+                f"{observation.member.cluster} / {observation.member}",
+            )
+        return row_link(observation.cluster or observation.host or observation.store)
 
     @admin.display(description=_("status"), ordering="status")
-    def seen_as(self, seen: Observation) -> str:
-        return translate_code(seen.status)
+    def seen_as(self, observation: Observation) -> str:
+        return translate_code(observation.status)
 
     @admin.display(description=_("facts"))
-    def facts_shown(self, seen: Observation) -> str:
-        return format_json(seen.facts)
+    def facts_shown(self, observation: Observation) -> str:
+        return format_json(observation.facts)
 
 
 @admin.register(Check)

@@ -75,40 +75,40 @@ class SnapshotAdmin(ReadOnlyAdmin):
         return request.user.has_perm("clusters.change_snapshot")
 
     @admin.action(permissions=["keep"], description=_("Pin"))
-    def pin(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
-        def ask(row: Snapshot) -> str:
-            kept = actions.pin_snapshot(get_actor(request), row.pk, pinned=True)
-            return gettext("%s is pinned.") % kept
+    def pin(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
+        def apply(row: Snapshot) -> str:
+            snapshot = actions.pin_snapshot(get_actor(request), row.pk, pinned=True)
+            return gettext("%s is pinned.") % snapshot
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["keep"], description=_("Unpin"))
-    def unpin(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
-        def ask(row: Snapshot) -> str:
-            kept = actions.pin_snapshot(get_actor(request), row.pk, pinned=False)
-            return gettext("%s is not pinned.") % kept
+    def unpin(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
+        def apply(row: Snapshot) -> str:
+            snapshot = actions.pin_snapshot(get_actor(request), row.pk, pinned=False)
+            return gettext("%s is not pinned.") % snapshot
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["keep"], description=_("Verify"))
-    def prove(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
-        def ask(row: Snapshot) -> str:
+    def prove(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
+        def apply(row: Snapshot) -> str:
             operation = actions.verify_snapshot(get_actor(request), row.pk)
             return (
                 gettext("Started verifying the snapshot of %s.")
                 % operation.cluster_name
             )
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.action(permissions=["keep"], description=_("Delete with their files"))
-    def remove(self, request: HttpRequest, chosen: QuerySet[Snapshot]) -> None:
-        def ask(row: Snapshot) -> str:
+    def remove(self, request: HttpRequest, queryset: QuerySet[Snapshot]) -> None:
+        def apply(row: Snapshot) -> str:
             return gettext("%s was deleted.") % actions.delete_snapshot(
                 get_actor(request), row.pk
             )
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     @admin.display(description=_("taken"), ordering="taken_at")
     def taken(self, row: Snapshot) -> str:

@@ -104,19 +104,19 @@ class StoreForm(forms.ModelForm):
 
     def _reject_mixed_fields(self, cleaned: dict[str, Any]) -> None:
         if not cleaned.get("member_url"):
-            words = gettext("Required for an existing store.")
-            self.add_error("member_url", words)
+            message = gettext("Required for an existing store.")
+            self.add_error("member_url", message)
         for name in MANAGED_FIELD_NAMES:
             if cleaned.get(name):
                 self.add_error(name, _MIXED)
 
     def store_request(self) -> StoreRequest:
-        answers = self.cleaned_data
+        cleaned = self.cleaned_data
         access = with_field_defaults(
-            ACCESS_FIELDS, {**answers, "key": answers[_CLIENT_KEY_FIELD]}
+            ACCESS_FIELDS, {**cleaned, "key": cleaned[_CLIENT_KEY_FIELD]}
         )
         return StoreRequest(
-            **with_field_defaults(STORE_FIELDS, answers), access=StoreAccess(**access)
+            **with_field_defaults(STORE_FIELDS, cleaned), access=StoreAccess(**access)
         )
 
 
@@ -156,6 +156,6 @@ class StoreDeleteForm(forms.Form):
         widget=forms.TextInput({"autocomplete": "off", "spellcheck": "false"}),
     )
 
-    def add_problems(self, refusal: SpecError) -> None:
-        for problem in refusal.problems:
+    def add_problems(self, error: SpecError) -> None:
+        for problem in error.problems:
             self.add_error("confirm", translate(problem.text))

@@ -100,17 +100,22 @@ class StoreAdmin(ActionModelAdmin):
         change: bool,  # noqa: FBT001 (Django's signature)
     ) -> None:
         if not isinstance(form, StoreForm):
-            opened = form.cleaned_data["anonymous"]
-            actions.change_store(get_actor(request), obj.name, anonymous=opened)
+            anonymous = form.cleaned_data["anonymous"]
+            actions.change_store(get_actor(request), obj.name, anonymous=anonymous)
             return
-        wanted, answer = form.store_request(), cast("ActionRequest", request)
-        if wanted.is_external:
-            made = actions.add_external_store(get_actor(request), wanted)
+        store_request, action_request = (
+            form.store_request(),
+            cast("ActionRequest", request),
+        )
+        if store_request.is_external:
+            store = actions.add_external_store(get_actor(request), store_request)
         else:
-            who = get_actor(request, key=form.cleaned_data["once"])
-            answer.operation = actions.create_managed_store(who, wanted)
-            made = Store.objects.get(name=wanted.name)
-        obj.pk, obj.name = made.pk, made.name
+            actor = get_actor(request, key=form.cleaned_data["once"])
+            action_request.operation = actions.create_managed_store(
+                actor, store_request
+            )
+            store = Store.objects.get(name=store_request.name)
+        obj.pk, obj.name = store.pk, store.name
 
     def response_add(
         self, request: HttpRequest, obj: Store, post_url_continue: str | None = None
@@ -137,21 +142,21 @@ class StoreAdmin(ActionModelAdmin):
         if form.is_valid():
             try:
                 return self._delete(request, store, form.cleaned_data["confirm"])
-            except SpecError as refusal:
-                form.add_problems(refusal)
-            except PanelError as refusal:
-                messages.error(request, format_error(refusal))
+            except SpecError as error:
+                form.add_problems(error)
+            except PanelError as error:
+                messages.error(request, format_error(error))
         return self._render_confirmation(request, store, form)
 
     def _delete(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
-        going, name = Store.objects.filter(pk=store.pk), store.name
-        len(going)  # read now: afterwards it may be gone
+        deleted, name = Store.objects.filter(pk=store.pk), store.name
+        len(deleted)  # read now: afterwards it may be gone
         operation = actions.delete_store(get_actor(request), name, confirm=confirm)
-        self.log_deletions(request, going)
+        self.log_deletions(request, deleted)
         if operation is not None:
             return HttpResponseRedirect(operation_url(operation.pk))
-        words = gettext("Removed %s from the panel. The etcd itself was not changed.")
-        messages.success(request, words % name)
+        message = gettext("Removed %s from the panel. The etcd itself was not changed.")
+        messages.success(request, message % name)
         return HttpResponseRedirect(reverse("admin:clusters_store_changelist"))
 
     def _render_confirmation(
@@ -180,19 +185,19 @@ class StoreAdmin(ActionModelAdmin):
             self.delete_model(request, store)
 
     def get_actions(self, request: HttpRequest) -> dict[str, Any]:
-        offered = super().get_actions(request)
-        offered.pop("delete_selected", None)
-        return offered
+        available = super().get_actions(request)
+        available.pop("delete_selected", None)
+        return available
 
     # What else may be asked
 
     @admin.action(permissions=["view"], description=_("Check now"))
-    def look(self, request: HttpRequest, chosen: QuerySet[Store]) -> None:
-        def ask(store: Store) -> str:
+    def look(self, request: HttpRequest, queryset: QuerySet[Store]) -> None:
+        def apply(store: Store) -> str:
             actions.check_store(get_actor(request), store.name)
             return gettext("Checking %s.") % store.name
 
-        apply_to_each(request, chosen, ask)
+        apply_to_each(request, queryset, apply)
 
     # The list
 
@@ -214,10 +219,10 @@ class StoreAdmin(ActionModelAdmin):
 
     @admin.display(description=_("explanation"))
     def why(self, store: Store) -> str:
-        seen = getattr(store, "observation", None)
-        facts = seen.facts if seen else {}
-        said = [format_stored_text(facts.get(name)) for name in ("reason", "cure")]
-        return " ".join(words for words in said if words != "-") or "-"
+        observation = getattr(store, "observation", None)
+        facts = observation.facts if observation else {}
+        parts = [format_stored_text(facts.get(name)) for name in ("reason", "cure")]
+        return " ".join(message for message in parts if message != "-") or "-"
 
     @admin.display(description=_("address for members"))
     def for_members(self, store: Store) -> str:
@@ -234,5 +239,5 @@ class StoreAdmin(ActionModelAdmin):
 
     @admin.display(description=_("tokens"))
     def tokens_here(self, store: Store) -> str:
-        words = gettext("%(count)s tokens") % {"count": store.tokens.count()}
-        return list_link(DiscoveryToken, words, store__id__exact=store.pk)
+        message = gettext("%(count)s tokens") % {"count": store.tokens.count()}
+        return list_link(DiscoveryToken, message, store__id__exact=store.pk)

@@ -79,8 +79,8 @@ class ApiTokenAdmin(admin.ModelAdmin):
         plain = actions.new_api_token(
             get_actor(request), obj.name, days=days, username=owner
         )
-        made = ApiToken.objects.filter(user=obj.user, name=obj.name)
-        obj.pk = made.latest("created").pk
+        tokens = ApiToken.objects.filter(user=obj.user, name=obj.name)
+        obj.pk = tokens.latest("created").pk
         cast("ActionRequest", request).token = plain
 
     def response_add(

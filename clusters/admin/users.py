@@ -104,7 +104,7 @@ class PanelUserAdmin(UserAdmin):
     ) -> None:
         super().save_model(request, obj, form, change)
         if "only_looks" in form.cleaned_data:
-            set_viewer(obj, looks=form.cleaned_data["only_looks"])
+            set_viewer(obj, viewer=form.cleaned_data["only_looks"])
 
     def get_deleted_objects(
         self, objs: Iterable[Any], request: HttpRequest
@@ -112,11 +112,11 @@ class PanelUserAdmin(UserAdmin):
         """The last superuser who can log in stays."""
         users = list(objs)
         found = super().get_deleted_objects(users, request)
-        going, counts, lacking, protected = found
+        deleted, counts, perms_needed, protected = found
         if not get_active_superuser_ids() - {user.pk for user in users}:
             last = gettext("the last admin who can log in")
             protected = [*protected, last]
-        return going, counts, lacking, protected
+        return deleted, counts, perms_needed, protected
 
     @admin.display(description=_("Read-only (Viewer)"), boolean=True)
     def only_looks(self, user: User) -> bool:

@@ -61,8 +61,8 @@ class StreamAccess:
     def is_valid(self) -> bool:
         """Is the user active, and the token or the session alive?"""
         if self._token is not None:
-            living = Q(expiry=None) | Q(expiry__gt=timezone.now())
-            rows = ApiToken.objects.filter(living, pk=self._token.pk)
+            unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
+            rows = ApiToken.objects.filter(unexpired, pk=self._token.pk)
             return bool(rows.filter(user__is_active=True).exists())
         return self._session_is_valid()
 

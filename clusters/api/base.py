@@ -76,9 +76,9 @@ def page_response(
 ) -> Response:
     """One page of a list, and the address of the next one."""
     ((name, last),) = cursor.items()
-    following = None
+    next_url = None
     if last is not None:
         parameters = request.query_params.copy()
         parameters[name] = str(last)
-        following = f"{request.path}?{parameters.urlencode()}"
-    return Response({"results": results, "next": following})
+        next_url = f"{request.path}?{parameters.urlencode()}"
+    return Response({"results": results, "next": next_url})

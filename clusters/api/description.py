@@ -35,12 +35,12 @@ class Docs(ApiView):
 
     def get(self, _: Request) -> Response:
         description = get_openapi_schema()
-        shown = {
+        context = {
             "groups": group_endpoints(description),
             "shapes": list(list_components(description)),
             "old_routes": OLD_ROUTES.items(),
         }
-        return Response(shown, template_name="api/docs.html")
+        return Response(context, template_name="api/docs.html")
 
     def handle_exception(self, exc: Exception) -> Any:
         """A person is sent to the login page."""
@@ -103,10 +103,10 @@ def group_endpoints(description: Mapping[str, Any]) -> dict[str, list[Endpoint]]
     """Group the calls by the first segment of their path; skip deprecated ones."""
     found: dict[str, list[Endpoint]] = {}
     for path, methods in description["paths"].items():
-        word = path.removeprefix("/api/v1/").split("/")[0]
+        segment = path.removeprefix("/api/v1/").split("/")[0]
         for method, operation in methods.items():
             if not operation.get("deprecated"):
-                found.setdefault(word, []).append(_endpoint(path, method, operation))
+                found.setdefault(segment, []).append(_endpoint(path, method, operation))
     return found
 
 
@@ -160,51 +160,51 @@ def _parameter_row(found: Mapping[str, Any]) -> FieldRow:
 
 
 def _response_rows(responses: Mapping[str, Any]) -> Iterator[ResponseRow]:
-    for status, answer in responses.items():
+    for status, response in responses.items():
         if _is_problem(status):
             continue
-        if "content" not in answer:
-            text = answer["description"]
+        if "content" not in response:
+            text = response["description"]
             yield ResponseRow(status=status, text=text, media_type="", kind="")
-        for media_type, content in answer.get("content", {}).items():
+        for media_type, content in response.get("content", {}).items():
             yield ResponseRow(
                 status=status,
-                text=answer["description"],
+                text=response["description"],
                 media_type=media_type,
                 kind=_type_name(content["schema"]),
             )
 
 
 def list_components(description: Mapping[str, Any]) -> Iterator[Component]:
-    for name, shape in description["components"]["schemas"].items():
-        needed = shape.get("required", ())
+    for name, component in description["components"]["schemas"].items():
+        required = component.get("required", ())
         rows = tuple(
             FieldRow(
                 name=field,
                 kind=_type_name(found),
                 text=found.get("description", ""),
-                is_needed=field in needed,
+                is_needed=field in required,
             )
-            for field, found in shape.get("properties", {}).items()
+            for field, found in component.get("properties", {}).items()
         )
-        yield Component(name=name, text=shape.get("description", ""), rows=rows)
+        yield Component(name=name, text=component.get("description", ""), rows=rows)
 
 
 def _type_name(schema: Mapping[str, Any]) -> str:
     """A type in words: the name of a shape, or one of JSON's."""
     match schema:
         case {"$ref": reference}:
-            words = [reference.rsplit("/", 1)[-1]]
+            alternatives = [reference.rsplit("/", 1)[-1]]
         case {"enum": values}:
-            words = [str(value) for value in values if value]
+            alternatives = [str(value) for value in values if value]
         case {"oneOf": inner} | {"allOf": inner} | {"anyOf": inner}:
-            words = [_type_name(each) for each in inner]
+            alternatives = [_type_name(each) for each in inner]
         case {"type": "array", "items": items}:
-            words = [f"[{_type_name(items)}]"]
+            alternatives = [f"[{_type_name(items)}]"]
         case {"additionalProperties": dict(inside)}:
-            words = [f"{{name: {_type_name(inside)}}}"]
+            alternatives = [f"{{name: {_type_name(inside)}}}"]
         case {"type": [*names]}:
-            words = names
+            alternatives = names
         case _:
-            words = [schema.get("type", "any")]
-    return " | ".join(words)
+            alternatives = [schema.get("type", "any")]
+    return " | ".join(alternatives)

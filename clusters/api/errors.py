@@ -80,9 +80,9 @@ def handle(error: Exception, context: dict[str, Any]) -> Response:
 
 
 def to_problem(error: Exception) -> ProblemDetails:
-    for kind, answer in _CONVERTERS:
+    for kind, convert in _CONVERTERS:
         if isinstance(error, kind):
-            return answer(error)
+            return convert(error)
     return ProblemDetails(
         status=500,
         code="internal_error",
@@ -160,8 +160,8 @@ def _key_reused(error: IdempotencyError) -> ProblemDetails:
 def _panel_error(error: PanelError) -> ProblemDetails:
     match error.code:
         case "token_not_ready":
-            again = {"Retry-After": str(RETRY_SECONDS)}
-            return replace(_from_panel_error(503, error), headers=again)
+            retry_after = {"Retry-After": str(RETRY_SECONDS)}
+            return replace(_from_panel_error(503, error), headers=retry_after)
         case "login_needed":
             challenge = {"WWW-Authenticate": "Bearer"}
             return replace(_from_panel_error(401, error), headers=challenge)
@@ -222,7 +222,7 @@ def _incomplete_body(_: Exception) -> ProblemDetails:
 
 
 def _database_unavailable(error: Exception) -> ProblemDetails:
-    if any(words in str(error) for words in _DISK_FULL):
+    if any(message in str(error) for message in _DISK_FULL):
         return ProblemDetails(
             status=503,
             code="database_disk",

@@ -35,19 +35,19 @@ class PanelSchema(AutoSchema):
             operation["operationId"] = old.operation_ids[self.method]
             operation["description"] = f"Use `/api/v1/{old.path}` instead."
             operation["deprecated"] = True
-        answers: dict[str, Any] = operation["responses"]
+        responses: dict[str, Any] = operation["responses"]
         for status in self._problems(operation):
-            answers.setdefault(str(status), self._problem(status))
-        operation["responses"] = dict(sorted(answers.items()))
+            responses.setdefault(str(status), self._problem(status))
+        operation["responses"] = dict(sorted(responses.items()))
         return operation
 
     def _problems(self, operation: dict[str, Any]) -> tuple[int, ...]:
-        places = {each["in"] for each in operation.get("parameters", ())}
+        locations = {each["in"] for each in operation.get("parameters", ())}
         return (
             *_COMMON_ERRORS,
-            *(_PATH_ERRORS if "path" in places else ()),
+            *(_PATH_ERRORS if "path" in locations else ()),
             *(() if self.method == "GET" else _WRITE_ERRORS),
-            *((422,) if "header" in places and self.method != "GET" else ()),
+            *((422,) if "header" in locations and self.method != "GET" else ()),
         )
 
     def _problem(self, status: int) -> dict[str, Any]:
@@ -81,12 +81,12 @@ class BearerScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-c
         return build_bearer_security_scheme_object("Authorization", "Bearer")
 
 
-def page_serializer(answer: type[serializers.Serializer[Any]]) -> Any:
+def page_serializer(serializer: type[serializers.Serializer[Any]]) -> Any:
     """The serializer of one page of a list."""
-    name = answer.__name__.removesuffix("Answer") + "Page"
+    name = serializer.__name__.removesuffix("Answer") + "Page"
     fields = {
         "__doc__": "One page of a list.",
-        "results": answer(many=True),
+        "results": serializer(many=True),
         "next": serializers.CharField(
             allow_null=True, help_text="URL of the next page."
         ),

@@ -47,25 +47,25 @@ async def stream_events(
     # Whatever the request itself read, its connection must not wait here with it.
     await sync_to_async(close_old_connections)()
     reader = StreamReader(operation_id, after, access)
-    look = sync_to_async(reader.poll, thread_sensitive=False, executor=THREADS)
+    poll = sync_to_async(reader.poll, thread_sensitive=False, executor=THREADS)
     with LISTENER.subscribe(str(operation_id)) as watch:
-        told = asked = time.monotonic()
+        sent_at = requested_at = time.monotonic()
         while True:
-            if news := await look(asked):
-                yield news
-                told = time.monotonic()
+            if updates := await poll(requested_at):
+                yield updates
+                sent_at = time.monotonic()
                 await asyncio.sleep(BATCH_SECONDS)
-            elif time.monotonic() - told > PING_SECONDS:
+            elif time.monotonic() - sent_at > PING_SECONDS:
                 yield b": ping\n\n"
-                told = time.monotonic()
+                sent_at = time.monotonic()
             if reader.is_done:
                 break
-            asked = time.monotonic()
+            requested_at = time.monotonic()
             if reader.has_all:
-                bell = LISTENER.is_connected
-                pause = POLL_SECONDS if bell else POLL_WITHOUT_BROKER_SECONDS
-                rung = await watch.wait(pause)
-                asked = watch.notified_at if rung else time.monotonic()
+                has_broker = LISTENER.is_connected
+                pause = POLL_SECONDS if has_broker else POLL_WITHOUT_BROKER_SECONDS
+                notified = await watch.wait(pause)
+                requested_at = watch.notified_at if notified else time.monotonic()
 
 
 class StreamReader:
@@ -84,48 +84,53 @@ class StreamReader:
         self.has_all = False
         self.is_done = False
 
-    def poll(self, asked: float) -> bytes:
+    def poll(self, requested_at: float) -> bytes:
         """What is new, as the wire has it; a short slice with the database.
 
-        What another stream found since `asked` is as good as a look of one's own.
+        What another stream found since `requested_at` is as good as a look of one's own.
         """
-        news = b""
+        updates = b""
         try:
             with translation.override(self._language):
-                news = self._read_updates(asked)
+                updates = self._read_updates(requested_at)
         except (DatabaseError, NotFoundError) as error:
             # The client comes back with the number of its last line.
             log.warning("The stream of %s ends: %s", self._operation_id, error)
             self.is_done = True
         finally:
             # Lines come in bursts: only who found nothing lets the connection go.
-            if not news or self.is_done:
+            if not updates or self.is_done:
                 connections.close_all()
-        return news
+        return updates
 
-    def _read_updates(self, asked: float) -> bytes:
+    def _read_updates(self, requested_at: float) -> bytes:
         if not self._is_allowed():
             self.is_done = True
             return b""
         key = (self._operation_id, self._language, self._after)
-        told = self._mark if self.has_all else None
-        look = POLL_CACHE.get_since(key, asked) or POLL_CACHE.poll(key, told)
-        if look is None:
+        sent_mark = self._mark if self.has_all else None
+        result = POLL_CACHE.get_since(key, requested_at) or POLL_CACHE.poll(
+            key, sent_mark
+        )
+        if result is None:
             return b""
-        self._mark, self._after = look.mark, look.last
-        self.has_all = look.has_all
-        self.is_done = look.has_all and look.progress.is_over
-        news = look.lines
-        if look.has_all and self._is_new(look.progress):
-            news += look.steps
+        self._mark, self._after = result.mark, result.last
+        self.has_all = result.has_all
+        self.is_done = result.has_all and result.progress.is_over
+        updates = result.lines
+        if result.has_all and self._is_new(result.progress):
+            updates += result.steps
         if self.is_done:
-            news += format_event("end", {"state": look.progress.state})
-        return news
+            updates += format_event("end", {"state": result.progress.state})
+        return updates
 
     def _is_new(self, progress: queries.OperationProgress) -> bool:
         """Did a state or a step change? Its last line alone is no news."""
-        told, self._sent_progress = self._sent_progress, replace(progress, last_event=0)
-        return told != self._sent_progress
+        previous, self._sent_progress = (
+            self._sent_progress,
+            replace(progress, last_event=0),
+        )
+        return previous != self._sent_progress
 
     def _is_allowed(self) -> bool:
         now = time.monotonic()

@@ -50,20 +50,22 @@ class PollCache:
         found = self._results.get(key)
         return found if found is not None and found.began >= moment else None
 
-    def poll(self, key: PollKey, told: tuple[Any, ...] | None) -> PollResult | None:
+    def poll(
+        self, key: PollKey, sent_mark: tuple[Any, ...] | None
+    ) -> PollResult | None:
         """A new one; None when the mark is still the one that was told."""
         operation_id, _, after = key
         began = time.monotonic()
         # In this order: what changes after a look is seen by the next one, and an
         # operation that is over has no line that is not written.
         mark = queries.operation_change_marker(operation_id)
-        if told is not None and mark == told:
+        if sent_mark is not None and mark == sent_mark:
             return None
         progress = queries.operation_progress(operation_id)
         found = serialize_many(
             LineAnswer, queries.events_after(operation_id, after, BATCH_SIZE)
         )
-        look = PollResult(
+        result = PollResult(
             began=began,
             mark=mark,
             lines=b"".join(
@@ -73,12 +75,12 @@ class PollCache:
             has_all=len(found) < BATCH_SIZE,
             progress=progress,
         )
-        self._store(key, look)
-        return look
+        self._store(key, result)
+        return result
 
-    def _store(self, key: PollKey, look: PollResult) -> None:
+    def _store(self, key: PollKey, result: PollResult) -> None:
         self._results.pop(key, None)
-        self._results[key] = look  # now the youngest
+        self._results[key] = result  # now the youngest
         for old in list(self._results)[:-MAX_CACHED]:
             self._results.pop(old, None)
 

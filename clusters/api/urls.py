@@ -108,8 +108,8 @@ _ROUTES = [
         name="cancel",
     ),
     *(
-        path(f"operations/<uuid:operation_id>/{act}/", view.as_view(), name=name)
-        for act, name, view in (
+        path(f"operations/<uuid:operation_id>/{action}/", view.as_view(), name=name)
+        for action, name, view in (
             ("pause", "pause", operations.Pause),
             ("resume", "resume", operations.Resume),
             ("roll-back-member", "take_back", operations.RollBackMember),

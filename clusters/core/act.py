@@ -100,7 +100,7 @@ class ClusterSituation:
         object.__setattr__(self, "down", down)
         object.__setattr__(self, "serving", serving)
 
-    def etcdctl(self, voter: ObservedVoter, what: str) -> str:
+    def etcdctl(self, voter: ObservedVoter, arguments: str) -> str:
         """The line that asks one member for something."""
         user = " --user=root" if self.wants_login else ""
-        return f"etcdctl --endpoints={self.spec.endpoint(voter.spec)}{user} {what}"
+        return f"etcdctl --endpoints={self.spec.endpoint(voter.spec)}{user} {arguments}"

@@ -68,17 +68,17 @@ def url_problem(text: str) -> Text | None:
 
 def address_problem(address: str) -> Text | None:
     """Why the panel may not connect to this IP address; None when it may."""
-    number = ip_address(address)
-    if not isinstance(number, IPv4Address):
-        mapped = number.ipv4_mapped
+    ip = ip_address(address)
+    if not isinstance(ip, IPv4Address):
+        mapped = ip.ipv4_mapped
         if mapped is not None:
             return address_problem(str(mapped))
-        if number.is_link_local or number.is_multicast or number.is_unspecified:
+        if ip.is_link_local or ip.is_multicast or ip.is_unspecified:
             return _blocked_message(
                 address, say("it is link-local, multicast or unspecified")
             )
         return None
-    reasons = (reason for net, reason in _BLOCKED_NETWORKS if number in net)
+    reasons = (reason for net, reason in _BLOCKED_NETWORKS if ip in net)
     reason = next(reasons, None)
     return None if reason is None else _blocked_message(address, reason)
 
@@ -87,8 +87,8 @@ def is_loopback(host: str) -> bool:
     """Whether only this machine itself can reach the host."""
     if host.lower() == "localhost":
         return True
-    number = _canonical_ipv4(host)
-    return number is not None and number.is_loopback
+    ip = _canonical_ipv4(host)
+    return ip is not None and ip.is_loopback
 
 
 def origin_of(url: str) -> str:
@@ -131,8 +131,8 @@ def _character_problem(text: str) -> Text | None:
         )
     if not text.startswith(("http://", "https://")):
         return say("The address must begin with http:// or https://.")
-    for sign, reason in _FORBIDDEN_CHARACTERS.items():
-        if sign in text:
+    for character, reason in _FORBIDDEN_CHARACTERS.items():
+        if character in text:
             return reason
     return None
 
@@ -147,8 +147,8 @@ _FORBIDDEN_CHARACTERS = {
 
 
 def _host_problem(host: str) -> Text | None:
-    number = _canonical_ipv4(host)
-    if number is not None:
+    ip = _canonical_ipv4(host)
+    if ip is not None:
         return address_problem(host)
     labels = host.lower().split(".")
     if _NUMBER.fullmatch(labels[-1]):
@@ -165,8 +165,8 @@ def _host_problem(host: str) -> Text | None:
 def _port_or_path_problem(port: str | None, path: str) -> Text | None:
     if port is not None and not (_PORT.fullmatch(port) and int(port) <= _MAX_PORT):
         return say("The port must be a number from 1 to {last}.", last=_MAX_PORT)
-    steps = path.split("/")
-    if not _PATH.fullmatch(path) or "." in steps or ".." in steps:
+    segments = path.split("/")
+    if not _PATH.fullmatch(path) or "." in segments or ".." in segments:
         return say(
             "The path of the address may contain letters, digits and . _ ~ - between "
             "single slashes."
@@ -176,10 +176,10 @@ def _port_or_path_problem(port: str | None, path: str) -> Text | None:
 
 def _canonical_ipv4(host: str) -> IPv4Address | None:
     try:
-        number = IPv4Address(host)
+        ip = IPv4Address(host)
     except ValueError:
         return None
-    return number if str(number) == host else None
+    return ip if str(ip) == host else None
 
 
 def _blocked_message(address: str, reason: Text) -> Text:

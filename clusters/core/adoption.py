@@ -210,8 +210,10 @@ def _unused_volumes(
 ) -> tuple[OldData, ...]:
     """Their retention starts again, because they may have been used since the backup.
     Volumes that may hold a member's current data never expire."""
-    spared = {(member.host, after.volume(member)) for member in after.members}
-    spared |= {(v.host, v.name) for m in after.peers for v in found.candidates(m.name)}
+    protected = {(member.host, after.volume(member)) for member in after.members}
+    protected |= {
+        (v.host, v.name) for m in after.peers for v in found.candidates(m.name)
+    }
     owners = {
         **{(old.host, old.volume): old.member for old in before.old_data},
         **{(m.host, before.volume(m)): m.name for m in before.members},
@@ -220,5 +222,5 @@ def _unused_volumes(
     return tuple(
         OldData(member=member, host=host, volume=volume, days=UNUSED_VOLUME_DAYS)
         for (host, volume), member in sorted(owners.items())
-        if (host, volume) not in spared
+        if (host, volume) not in protected
     )

@@ -26,7 +26,7 @@ def find_alarm_issues(
 ) -> Iterator[HealthIssue]:
     """One member's alarm counts for the whole cluster: etcd then refuses writes
     everywhere."""
-    raised = {alarm for said in serving.values() for alarm in said.alarms}
+    raised = {alarm for report in serving.values() for alarm in report.alarms}
     if "CORRUPT" in raised:
         yield _corruption_issue(spec, serving)
     first = find_fullest_member(spec, serving)
@@ -34,40 +34,40 @@ def find_alarm_issues(
         return
     share = first.db_size / get_quota(spec, first)
     if "NOSPACE" in raised:
-        yield _no_space_issue(spec, serving, first, has_room=share < NEARLY_FULL)
+        yield _no_space_issue(spec, serving, first, has_free_space=share < NEARLY_FULL)
     elif share >= NEARLY_FULL:
         yield _quota_issue(spec, serving, first, is_over=share >= 1)
 
 
-def with_quota_advice(
-    concern: HealthIssue, name: str, quota: int | None
-) -> HealthIssue:
+def with_quota_advice(issue: HealthIssue, name: str, quota: int | None) -> HealthIssue:
     """The same concern; if a `quota` is proposed, it advises that over compaction."""
-    if quota is None or concern.code not in SPACE_CODES:
-        return concern
+    if quota is None or issue.code not in SPACE_CODES:
+        return issue
     first = say("Nothing to reclaim: the database holds only current keys.")
     do = say("{first} {then}", first=first, then=quota_advice(name, quota))
-    return replace(concern, do=do, commands=())
+    return replace(issue, do=do, commands=())
 
 
 def corrupt_members(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> list[str]:
     """The members that a CORRUPT alarm names, if others can replace their data."""
-    ids = {member_id for said in reports.values() for member_id in said.corrupt}
-    names = {m.name for said in reports.values() for m in said.members if m.id in ids}
+    ids = {member_id for report in reports.values() for member_id in report.corrupt}
+    names = {
+        m.name for report in reports.values() for m in report.members if m.id in ids
+    }
     found = [member.name for member in spec.peers if member.name in names]
     return found if len(found) < spec.size else []
 
 
-def _usage_params(spec: ClusterSpec, said: MemberReport) -> dict[str, str]:
-    quota = get_quota(spec, said)
-    whole = said.db_size if quota == float("inf") else int(quota)
-    used = format_in_unit(said.db_size, whole)
+def _usage_params(spec: ClusterSpec, report: MemberReport) -> dict[str, str]:
+    quota = get_quota(spec, report)
+    limit = report.db_size if quota == float("inf") else int(quota)
+    used = format_in_unit(report.db_size, limit)
     return {
         "used": used,
-        "quota": format_in_unit(whole, whole),
-        "unit": get_unit_name(whole),
+        "quota": format_in_unit(limit, limit),
+        "unit": get_unit_name(limit),
     }
 
 
@@ -76,10 +76,10 @@ def _no_space_issue(
     serving: Mapping[str, MemberReport],
     fullest: MemberReport,
     *,
-    has_room: bool,
+    has_free_space: bool,
 ) -> HealthIssue:
     numbers = _usage_params(spec, fullest)
-    if has_room:
+    if has_free_space:
         return HealthIssue(
             code=IssueCode.NO_SPACE,
             what=say(
@@ -135,7 +135,7 @@ def _quota_issue(
 def _free_space_commands(
     spec: ClusterSpec, serving: Mapping[str, MemberReport]
 ) -> tuple[str, str]:
-    revision = max(said.revision for said in serving.values())
+    revision = max(report.revision for report in serving.values())
     return (
         _etcdctl(spec, serving, f"compact {revision}"),
         _etcdctl(spec, serving, f"{_DEFRAG_TIMEOUT_FLAG} defrag"),
@@ -145,9 +145,9 @@ def _free_space_commands(
 def _corruption_issue(
     spec: ClusterSpec, serving: Mapping[str, MemberReport]
 ) -> HealthIssue:
-    named = {m.id: m.name for said in serving.values() for m in said.members}
-    wrong = {i for said in serving.values() for i in said.corrupt if i}
-    ids = {i for said in serving.values() for i in said.corrupt}
+    named = {m.id: m.name for report in serving.values() for m in report.members}
+    corrupt_ids = {i for report in serving.values() for i in report.corrupt if i}
+    ids = {i for report in serving.values() for i in report.corrupt}
     if named and ids and ids.isdisjoint({0, *named}):
         return HealthIssue(
             code=IssueCode.CORRUPT,
@@ -159,10 +159,10 @@ def _corruption_issue(
         "No writes: the members' data differ, and etcd cannot tell which copy is "
         "correct."
     )
-    if wrong:
+    if corrupt_ids:
         what = say(
             "No writes: the data of {names} differs from that of the other members.",
-            names=", ".join(sorted(named.get(i, as_hex(i)) for i in wrong)),
+            names=", ".join(sorted(named.get(i, as_hex(i)) for i in corrupt_ids)),
         )
     names = ", ".join(corrupt_members(spec, serving))
     return HealthIssue(
@@ -179,14 +179,16 @@ def _corruption_issue(
     )
 
 
-def _etcdctl(spec: ClusterSpec, serving: Mapping[str, MemberReport], what: str) -> str:
+def _etcdctl(
+    spec: ClusterSpec, serving: Mapping[str, MemberReport], arguments: str
+) -> str:
     """For the serving members, the leader comes last."""
     names = sorted(serving, key=lambda n: _is_leader(serving[n]))
     endpoints = ",".join(spec.endpoint(spec.member(name)) for name in names)
-    wants_login = any(said.wants_login for said in serving.values())
+    wants_login = any(report.wants_login for report in serving.values())
     user = " --user=root" if wants_login else ""
-    return f"etcdctl --endpoints={endpoints}{user} {what}"
+    return f"etcdctl --endpoints={endpoints}{user} {arguments}"
 
 
-def _is_leader(said: MemberReport) -> bool:
-    return said.leader_id == said.member_id != 0
+def _is_leader(report: MemberReport) -> bool:
+    return report.leader_id == report.member_id != 0

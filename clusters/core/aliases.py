@@ -19,8 +19,8 @@ _NAME = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?")
 def is_alias(name: str) -> bool:
     """Whether a container can be found by this name, and it means nothing else."""
     labels = name.split(".")
-    is_whole = len(name) <= _MAX_LENGTH and all(map(_NAME.fullmatch, labels))
-    return is_whole and name.lower() != "localhost" and not labels[-1].isdigit()
+    is_valid = len(name) <= _MAX_LENGTH and all(map(_NAME.fullmatch, labels))
+    return is_valid and name.lower() != "localhost" and not labels[-1].isdigit()
 
 
 def get_default_names(members: Iterable[str], cluster: str) -> set[str]:
@@ -29,12 +29,16 @@ def get_default_names(members: Iterable[str], cluster: str) -> set[str]:
 
 
 def alias_problems(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     """Names that lead nowhere, or to another member than the one they stand for."""
     if not request.member_aliases:
         return
-    if any(not offers[h].capabilities.networks for h in request.hosts if h in offers):
+    if any(
+        not candidates[h].capabilities.networks
+        for h in request.hosts
+        if h in candidates
+    ):
         text = say("Processes on this machine have no network of their own.")
         yield _problem("aliases_on_processes", text)
     count = request.size + request.extra_members

@@ -23,53 +23,58 @@ class CheckedReports:
 
 def check_cluster_ids(
     spec: ClusterSpec,
-    own: Collection[int],
+    known_ids: Collection[int],
     reports: Mapping[str, MemberReport],
     running: Collection[str],
 ) -> CheckedReports:
     """Separate the answers of this cluster from those of others.
 
-    `own` are the known IDs of the cluster; empty when none is known yet. When a
+    `known_ids` are the known IDs of the cluster; empty when none is known yet. When a
     majority of the `running` members report one other ID and no member reports an own
     one, it is this cluster with replaced data, not a stranger.
     """
-    answering = {name: said for name, said in reports.items() if said.reachable}
+    answering = {name: report for name, report in reports.items() if report.reachable}
     others = {
-        n for n in answering if not is_own_report(spec, spec.member(n), own, reports[n])
+        n
+        for n in answering
+        if not is_own_report(spec, spec.member(n), known_ids, reports[n])
     }
     ids = {reports[name].cluster_id for name in others}
-    is_moved = others == answering.keys() <= set(running) and len(ids) == 1
-    if is_moved and len(others) >= quorum(spec.size):
+    has_new_id = others == answering.keys() <= set(running) and len(ids) == 1
+    if has_new_id and len(others) >= quorum(spec.size):
         return CheckedReports(reports=reports, found_id=ids.pop())
-    sorted_out = {
+    checked = {
         n: _foreign_etcd_report(r) if n in others else r for n, r in reports.items()
     }
-    return CheckedReports(reports=_deduplicate(sorted_out))
+    return CheckedReports(reports=_deduplicate(checked))
 
 
 def is_own_report(
-    spec: ClusterSpec, member: MemberSpec, own: Collection[int], said: MemberReport
+    spec: ClusterSpec,
+    member: MemberSpec,
+    known_ids: Collection[int],
+    report: MemberReport,
 ) -> bool:
     """Whether an answer comes from this cluster.
 
     Without a cluster ID in the answer, the predicted ID of the member decides.
     """
-    if not own or not said.reachable:
+    if not known_ids or not report.reachable:
         return True
-    if said.cluster_id:
-        return said.cluster_id in own
-    if not said.member_id or spec.predicted_cluster_id() not in own:
+    if report.cluster_id:
+        return report.cluster_id in known_ids
+    if not report.member_id or spec.predicted_cluster_id() not in known_ids:
         return True
-    return said.member_id == spec.member_id(member)
+    return report.member_id == spec.member_id(member)
 
 
-def _foreign_etcd_report(said: MemberReport) -> MemberReport:
+def _foreign_etcd_report(report: MemberReport) -> MemberReport:
     """The report of a member whose port another etcd holds."""
     return MemberReport(
-        endpoint=said.endpoint,
+        endpoint=report.endpoint,
         reachable=False,
         error="another etcd",
-        cluster_id=said.cluster_id,
+        cluster_id=report.cluster_id,
         port_holder=PortHolder.ETCD,
     )
 
@@ -77,15 +82,15 @@ def _foreign_etcd_report(said: MemberReport) -> MemberReport:
 def _deduplicate(reports: Mapping[str, MemberReport]) -> Mapping[str, MemberReport]:
     """Count a member once that also answers at the port of another."""
     by_id: dict[int, list[str]] = {}
-    for name, said in reports.items():
-        if said.reachable and said.member_id:
-            by_id.setdefault(said.member_id, []).append(name)
-    twice: dict[str, MemberReport] = {}
+    for name, report in reports.items():
+        if report.reachable and report.member_id:
+            by_id.setdefault(report.member_id, []).append(name)
+    duplicates: dict[str, MemberReport] = {}
     for identity, names in by_id.items():
         listed = {m.name for n in names for m in reports[n].members if m.id == identity}
         itself = next((name for name in names if name in listed), names[0])
-        twice |= {name: reports[name] for name in names if name != itself}
+        duplicates |= {name: reports[name] for name in names if name != itself}
     return {
         **reports,
-        **{name: _foreign_etcd_report(said) for name, said in twice.items()},
+        **{name: _foreign_etcd_report(said) for name, said in duplicates.items()},
     }

@@ -90,32 +90,32 @@ class HealthBrief:
 
 
 def build_health_brief(
-    judged: HealthSummary,
+    summary: HealthSummary,
     members: Sequence[MemberHealth],
-    concerns: Sequence[HealthIssue],
+    issues: Sequence[HealthIssue],
     *,
     restarts: bool,
 ) -> HealthBrief:
     """The cause that weighs most, and what mends it."""
-    if judged.state in {ClusterState.HEALTHY, ClusterState.UNKNOWN}:
+    if summary.state in {ClusterState.HEALTHY, ClusterState.UNKNOWN}:
         return HealthBrief()
-    told = [
-        _issue_brief(judged, concerns),
+    briefs = [
+        _issue_brief(summary, issues),
         *_down_member_briefs(members, restarts=restarts),
     ]
-    causes = [one for one in told if one.cause]
+    causes = [one for one in briefs if one.cause]
     if not causes:
-        return HealthBrief(cause=judged.what, act=judged.do)
+        return HealthBrief(cause=summary.what, act=summary.do)
     cause = causes[0].cause
     for other in causes[1:]:
         cause = say("{first}; {second}", first=cause, second=other.cause)
     return HealthBrief(cause=cause, act=causes[0].act)
 
 
-def _issue_brief(judged: HealthSummary, concerns: Sequence[HealthIssue]) -> HealthBrief:
+def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> HealthBrief:
     """Without a quorum its members come first, unless others are at their ports."""
-    found = next((one.code for one in concerns if one.is_threat), None)
-    leads = judged.state == ClusterState.DEGRADED or found in {
+    found = next((one.code for one in issues if one.is_threat), None)
+    leads = summary.state == ClusterState.DEGRADED or found in {
         IssueCode.FOREIGN_PROCESS,
         IssueCode.DEFINITION_OUTDATED,
     }
@@ -128,18 +128,18 @@ def _down_member_briefs(
     """Members that do not serve, by what is wrong with them; the worst first."""
     down = [member for member in members if not (member.serves or member.is_port_taken)]
     gone = [member for member in down if member.status != MemberStatus.STARTED]
-    for status, (one, several, act) in _DOWN.items():
+    for status, (one, several, action) in _DOWN.items():
         # Who only lacks the others will serve again when they do.
         names = [member.name for member in gone or down if member.status == status]
         if not names:
             continue
-        who = _format_names(names)
-        cause = Text((one if len(names) == 1 else several).template, {"names": who})
-        is_asked = all(m.is_stopped for m in down if m.name in names)
-        if status == MemberStatus.UNSTARTED and (is_asked or not restarts):
-            yield HealthBrief(cause, say("Start {name}", name=who))
+        subject = _format_names(names)
+        cause = Text((one if len(names) == 1 else several).template, {"names": subject})
+        is_stopped_by_user = all(m.is_stopped for m in down if m.name in names)
+        if status == MemberStatus.UNSTARTED and (is_stopped_by_user or not restarts):
+            yield HealthBrief(cause, say("Start {name}", name=subject))
         else:
-            yield HealthBrief(cause, Text(act.template, {"names": who}))
+            yield HealthBrief(cause, Text(action.template, {"names": subject}))
 
 
 def _format_names(names: Sequence[str]) -> Text | str:

@@ -47,89 +47,96 @@ def parse_address(given: DestinationAddress) -> DestinationAddress:
     contradict each other, or do not say which server is meant.
     """
     address = given.address.strip()
-    where = replace(given, endpoint=given.endpoint.strip(), region=given.region.strip())
+    location = replace(
+        given, endpoint=given.endpoint.strip(), region=given.region.strip()
+    )
     if uri := _URI.fullmatch(address):
-        return _with_endpoint(_from_uri(where, uri))
+        return _with_endpoint(_from_uri(location, uri))
     if arn := _ARN.fullmatch(address):
-        return _with_endpoint(_from_arn(where, arn))
+        return _with_endpoint(_from_arn(location, arn))
     url = _URL.fullmatch(address)
     if url and _AWS_CONSOLE.fullmatch(url["host"].lower()):
-        return _with_endpoint(_from_console(where, url))
+        return _with_endpoint(_from_console(location, url))
     if url and (url["scheme"] or _parse_service_host(url["host"])):
-        return _from_url(where, url)
+        return _from_url(location, url)
     return given
 
 
-def _from_uri(where: DestinationAddress, uri: re.Match[str]) -> DestinationAddress:
+def _from_uri(location: DestinationAddress, uri: re.Match[str]) -> DestinationAddress:
     scheme = uri["scheme"].lower()
-    endpoint = where.endpoint or (_GOOGLE if scheme == "gs" else "")
+    endpoint = location.endpoint or (_GOOGLE if scheme == "gs" else "")
     if not endpoint and not scheme.startswith("s3"):
         text = say("Enter the S3 endpoint that your provider shows for this bucket.")
         raise _field_error("endpoint", "endpoint_missing", text)
-    return replace(where, address=BUCKET + uri["path"], endpoint=endpoint)
+    return replace(location, address=BUCKET + uri["path"], endpoint=endpoint)
 
 
-def _from_arn(where: DestinationAddress, arn: re.Match[str]) -> DestinationAddress:
-    if arn["partition"] != "aws" and not (where.region or where.endpoint):
+def _from_arn(location: DestinationAddress, arn: re.Match[str]) -> DestinationAddress:
+    if arn["partition"] != "aws" and not (location.region or location.endpoint):
         raise _field_error(
             "region", "region_missing", say("Enter the bucket's region.")
         )
-    return replace(where, address=BUCKET + arn["path"])
+    return replace(location, address=BUCKET + arn["path"])
 
 
-def _from_console(where: DestinationAddress, url: re.Match[str]) -> DestinationAddress:
+def _from_console(
+    location: DestinationAddress, url: re.Match[str]
+) -> DestinationAddress:
     page = _CONSOLE_PATH.fullmatch(url["path"] or "")
     if page is None:
         raise _no_bucket_error()
     query = {name: values[0] for name, values in parse_qs(url["query"] or "").items()}
     return replace(
-        where,
+        location,
         address=f"{BUCKET}{page['bucket']}/{query.get('prefix', '')}".rstrip("/"),
-        region=where.region or query.get("region", ""),
+        region=location.region or query.get("region", ""),
     )
 
 
-def _from_url(where: DestinationAddress, url: re.Match[str]) -> DestinationAddress:
+def _from_url(location: DestinationAddress, url: re.Match[str]) -> DestinationAddress:
     """At an unknown server the bucket is in the path, unless `virtual_host` is set."""
     host, bucket = url["host"].lower(), ""
-    if wrong := url_problem(_scheme(url) + host):
-        raise _field_error("address", "address_invalid", wrong)
+    if problem := url_problem(_scheme(url) + host):
+        raise _field_error("address", "address_invalid", problem)
     if service := _parse_service_host(host):
         bucket = service.get("bucket", "")
-    elif where.virtual_host:
+    elif location.virtual_host:
         bucket, _, host = host.partition(".")
     path = f"{bucket}{unquote(url['path'] or '')}".strip("/")
     if not path or not host or url["query"]:
         raise _no_bucket_error()
-    named = replace(where, address=BUCKET + path)
+    named = replace(location, address=BUCKET + path)
     found = _with_endpoint(replace(named, endpoint=_scheme(url) + host))
-    if where.endpoint and _with_endpoint(named).endpoint.rstrip("/") != found.endpoint:
+    if (
+        location.endpoint
+        and _with_endpoint(named).endpoint.rstrip("/") != found.endpoint
+    ):
         text = say("The address names another server. Leave this field empty.")
         raise _field_error("endpoint", "endpoint_conflict", text)
     return found
 
 
-def _with_endpoint(where: DestinationAddress) -> DestinationAddress:
+def _with_endpoint(location: DestinationAddress) -> DestinationAddress:
     """Take the bucket out of the endpoint, and the region from its host name."""
-    url = _URL.fullmatch(where.endpoint)
+    url = _URL.fullmatch(location.endpoint)
     if url is None or url["query"] or url["host"].endswith(":"):
-        return where  # empty, or refused by `place_problems`
+        return location  # empty, or refused by `place_problems`
     host, path = url["host"].lower(), (url["path"] or "").rstrip("/")
-    if path in {f"/{where.bucket}", f"/{where.bucket}/{where.prefix}"}:
+    if path in {f"/{location.bucket}", f"/{location.bucket}/{location.prefix}"}:
         path = ""
     service = _parse_service_host(host)
     if not service:
-        return replace(where, endpoint=_scheme(url) + host + path)
-    if path or service.get("bucket", where.bucket) != where.bucket:
+        return replace(location, endpoint=_scheme(url) + host + path)
+    if path or service.get("bucket", location.bucket) != location.bucket:
         text = say("This URL names another bucket or folder than the address does.")
         raise _field_error("endpoint", "endpoint_conflict", text)
     # No wildcard certificate covers a bucket name with a dot.
-    in_host = "bucket" in service and "." not in where.bucket
+    in_host = "bucket" in service and "." not in location.bucket
     return replace(
-        where,
+        location,
         endpoint=_scheme(url) + service["server"],
-        region=where.region or service.get("region", ""),
-        virtual_host=where.virtual_host
+        region=location.region or service.get("region", ""),
+        virtual_host=location.virtual_host
         or in_host
         or host.endswith(_VIRTUAL_HOSTS_ONLY),
     )

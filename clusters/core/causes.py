@@ -10,5 +10,5 @@ def iter_causes(error: BaseException | None) -> Iterator[BaseException]:
     while error is not None and id(error) not in seen:
         seen.add(id(error))
         yield error
-        within = (arg for arg in error.args if isinstance(arg, BaseException))
-        error = error.__cause__ or error.__context__ or next(within, None)
+        nested = (arg for arg in error.args if isinstance(arg, BaseException))
+        error = error.__cause__ or error.__context__ or next(nested, None)

@@ -56,19 +56,19 @@ def docker_run_args(container: Container) -> tuple[str, ...]:
     )
 
 
-def _limit_args(bounds: ContainerLimits) -> Iterator[str]:
-    yield from (f"--cap-drop={name}" for name in bounds.dropped)
-    yield from (f"--security-opt={option}" for option in bounds.security)
-    if bounds.read_only:
+def _limit_args(limits: ContainerLimits) -> Iterator[str]:
+    yield from (f"--cap-drop={name}" for name in limits.dropped)
+    yield from (f"--security-opt={option}" for option in limits.security)
+    if limits.read_only:
         yield "--read-only"
-    yield from (f"--tmpfs={path}:{how}" for path, how in bounds.tmpfs.items())
-    yield f"--pids-limit={bounds.processes}"
-    if bounds.memory:
-        yield f"--memory={bounds.memory}"
-    if bounds.cpus:
-        yield f"--cpus={bounds.cpus}"
-    yield f"--log-driver={bounds.log_driver}"
-    yield from (f"--log-opt={key}={value}" for key, value in bounds.log_options.items())
+    yield from (f"--tmpfs={path}:{options}" for path, options in limits.tmpfs.items())
+    yield f"--pids-limit={limits.processes}"
+    if limits.memory:
+        yield f"--memory={limits.memory}"
+    if limits.cpus:
+        yield f"--cpus={limits.cpus}"
+    yield f"--log-driver={limits.log_driver}"
+    yield from (f"--log-opt={key}={value}" for key, value in limits.log_options.items())
 
 
 def network_create_args(spec: ClusterSpec) -> tuple[str, ...]:
@@ -86,14 +86,14 @@ def _docker_lines(spec: ClusterSpec, repository: str) -> Iterator[str]:
         if len(spec.hosts) > 1:
             yield f"# on {host}:"
         if create := network_create_args(spec):
-            look = shlex.join(("docker", "network", "inspect", spec.network_name))
-            yield f"{look} >/dev/null 2>&1 || {shlex.join(('docker', *create))}"
+            inspect = shlex.join(("docker", "network", "inspect", spec.network_name))
+            yield f"{inspect} >/dev/null 2>&1 || {shlex.join(('docker', *create))}"
         for member in spec.on(host):
             yield shlex.join(("docker", "volume", "create", spec.volume(member)))
         for member in spec.on(host):
-            made = build_standalone_container(spec, member, repository)
-            start = ("docker", "run", "--detach", f"--restart={made.restart}")
-            yield shlex.join((*start, *docker_run_args(made)))
+            container = build_standalone_container(spec, member, repository)
+            start = ("docker", "run", "--detach", f"--restart={container.restart}")
+            yield shlex.join((*start, *docker_run_args(container)))
 
 
 def _process_lines(spec: ClusterSpec) -> Iterator[str]:

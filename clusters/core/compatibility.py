@@ -32,54 +32,54 @@ def check_mode_support(
     mode: BootstrapMode, version: Version, *, with_tls: bool = False
 ) -> Incompatibility | None:
     """Why members of a release cannot meet in a mode; None when they can."""
-    line = f"{version.major}.{version.minor}"
+    minor = f"{version.major}.{version.minor}"
     match mode:
         case BootstrapMode.STATIC:
             return None
         case BootstrapMode.DISCOVERY_V2:
-            return _v2_removed(line) if version >= _NO_V2 else None
+            return _v2_removed(minor) if version >= _NO_V2 else None
         case BootstrapMode.DISCOVERY_PUBLIC:
-            return _public_unsupported(line) if version >= _NO_V2 else None
+            return _public_unsupported(minor) if version >= _NO_V2 else None
         case BootstrapMode.DISCOVERY_V3:
-            return _v3_unsupported(line) if version < _V3 else None
+            return _v3_unsupported(minor) if version < _V3 else None
         case BootstrapMode.DNS_SRV:
             return (
-                None if with_tls or version >= _SRV_OVER_HTTP else _srv_needs_tls(line)
+                None if with_tls or version >= _SRV_OVER_HTTP else _srv_needs_tls(minor)
             )
 
 
-def _v2_removed(line: str) -> Incompatibility:
+def _v2_removed(minor: str) -> Incompatibility:
     text = say(
         "etcd {line} no longer supports v2 discovery (--discovery). Choose etcd 3.6 "
         "or older, or the mode discovery_v3.",
-        line=line,
+        line=minor,
     )
     return Incompatibility(code="v2_discovery_gone", text=text)
 
 
-def _public_unsupported(line: str) -> Incompatibility:
+def _public_unsupported(minor: str) -> Incompatibility:
     text = say(
         "etcd {line} cannot use the public discovery service, which supports only v2 "
         "discovery. Choose etcd 3.6 or older, or another mode.",
-        line=line,
+        line=minor,
     )
     return Incompatibility(code="public_discovery_gone", text=text)
 
 
-def _v3_unsupported(line: str) -> Incompatibility:
+def _v3_unsupported(minor: str) -> Incompatibility:
     text = say(
         "etcd {line} does not support v3 discovery, which was added in 3.6. Choose "
         "etcd 3.6 or newer, or the mode discovery_v2.",
-        line=line,
+        line=minor,
     )
     return Incompatibility(code="v3_discovery_not_yet", text=text)
 
 
-def _srv_needs_tls(line: str) -> Incompatibility:
+def _srv_needs_tls(minor: str) -> Incompatibility:
     text = say(
         "etcd {line} supports DNS SRV only with TLS: it stops if there are no "
         "_etcd-server-ssl records. Choose etcd 3.5 or newer, or another mode.",
-        line=line,
+        line=minor,
     )
     return Incompatibility(code="srv_needs_tls", text=text)
 
@@ -123,9 +123,9 @@ def compatibility_matrix(
 ) -> Iterator[tuple[BootstrapMode, Version, Incompatibility | None]]:
     """Every mode with the newest release of every line."""
     for mode in BootstrapMode:
-        for line in MINOR_RELEASES.values():
+        for minor in MINOR_RELEASES.values():
             yield (
                 mode,
-                line.newest,
-                check_mode_support(mode, line.newest, with_tls=with_tls),
+                minor.newest,
+                check_mode_support(mode, minor.newest, with_tls=with_tls),
             )

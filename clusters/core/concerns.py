@@ -16,26 +16,26 @@ _NO_WATERMARK = RevisionWatermark()
 
 def find_health_issues(
     spec: ClusterSpec,
-    heard: CheckedReports,
+    checked: CheckedReports,
     known_id: int,
     emptied: Sequence[str] = (),
-    reached: RevisionWatermark = _NO_WATERMARK,
-    odd: Sequence[str] = (),
+    watermark: RevisionWatermark = _NO_WATERMARK,
+    divergent: Sequence[str] = (),
 ) -> tuple[HealthIssue, ...]:
     """Everything beside the number of serving members that needs attention, the worst
     first.
 
-    `emptied` are members that still run although their data was deleted; `odd` are
+    `emptied` are members that still run although their data was deleted; `divergent` are
     those that held other data than the rest when they were compared.
     """
-    serving = {n: r for n, r in heard.reports.items() if r.serves}
+    serving = {n: r for n, r in checked.reports.items() if r.serves}
     found = [
         *find_alarm_issues(spec, serving),
-        *_divergence_issues(odd),
+        *_divergence_issues(divergent),
         *_data_removed_issues(emptied),
-        *_data_reset_issues(reached),
-        *_cluster_id_issues(heard, known_id),
-        *_foreign_process_issues(spec, heard.reports),
+        *_data_reset_issues(watermark),
+        *_cluster_id_issues(checked, known_id),
+        *_foreign_process_issues(spec, checked.reports),
     ]
     return tuple(sorted(found, key=lambda one: list(IssueCode).index(one.code)))
 
@@ -72,17 +72,17 @@ def _data_removed_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
         )
 
 
-def _data_reset_issues(reached: RevisionWatermark) -> Iterator[HealthIssue]:
-    if reached.went_back:
+def _data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue]:
+    if watermark.went_back:
         yield HealthIssue(
             code=IssueCode.DATA_RESET,
             what=say(
                 "The data went back from revision {before} ({when} UTC) to {after} "
                 "({then} UTC): it was reset or restored outside the panel.",
-                before=reached.revision,
-                when=_minute(reached.seen_at),
-                after=reached.fell_to,
-                then=_minute(reached.fell_at),
+                before=watermark.revision,
+                when=_minute(watermark.seen_at),
+                after=watermark.fell_to,
+                then=_minute(watermark.fell_at),
             ),
             do=say(
                 "If this was intended, accept the new data. Otherwise stop all "
@@ -95,13 +95,13 @@ def _minute(moment: str) -> str:
     return moment[:16].replace("T", " ")
 
 
-def _cluster_id_issues(heard: CheckedReports, known_id: int) -> Iterator[HealthIssue]:
-    if heard.found_id:
+def _cluster_id_issues(checked: CheckedReports, known_id: int) -> Iterator[HealthIssue]:
+    if checked.found_id:
         yield HealthIssue(
             code=IssueCode.OTHER_ID,
             what=say(
                 "The members report another cluster ID: {found} instead of {known}.",
-                found=as_hex(heard.found_id),
+                found=as_hex(checked.found_id),
                 known=as_hex(known_id),
             ),
             do=say(
@@ -114,14 +114,14 @@ def _cluster_id_issues(heard: CheckedReports, known_id: int) -> Iterator[HealthI
 def _foreign_process_issues(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Iterator[HealthIssue]:
-    there = {name: said for name, said in reports.items() if said.port_holder}
-    if not there:
+    occupied = {name: report for name, report in reports.items() if report.port_holder}
+    if not occupied:
         return
-    ports = [spec.member(name).client_port for name in there]
+    ports = [spec.member(name).client_port for name in occupied]
     yield HealthIssue(
         code=IssueCode.FOREIGN_PROCESS,
         what=describe_port_holders(
-            ports, [PortHolder(said.port_holder) for said in there.values()]
+            ports, [PortHolder(report.port_holder) for report in occupied.values()]
         ),
         do=say(
             "Stop it, or move it to another port: clients of this cluster may "
@@ -130,24 +130,24 @@ def _foreign_process_issues(
     )
 
 
-def describe_port_holders(ports: Sequence[int], who: Sequence[PortHolder]) -> Text:
+def describe_port_holders(ports: Sequence[int], holders: Sequence[PortHolder]) -> Text:
     """Who is at the ports of members, as far as can be known."""
     numbers = ", ".join(map(str, ports))
-    if set(who) == {PortHolder.ETCD}:
+    if set(holders) == {PortHolder.ETCD}:
         return say_count(
             len(ports),
             "Another etcd answers on port {ports}.",
             "Another etcd answers on ports {ports}.",
             ports=numbers,
         )
-    if set(who) == {PortHolder.TLS}:
+    if set(holders) == {PortHolder.TLS}:
         return say_count(
             len(ports),
             "A TLS service answers on port {ports}, but the members do not use TLS.",
             "A TLS service answers on ports {ports}, but the members do not use TLS.",
             ports=numbers,
         )
-    if set(who) == {PortHolder.SILENT}:
+    if set(holders) == {PortHolder.SILENT}:
         return say_count(
             len(ports),
             "Another program holds port {ports} of a stopped member: it accepts "

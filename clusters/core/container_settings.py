@@ -56,41 +56,45 @@ def normalize_cpus(written: str) -> str:
 
 def is_reserved(label: str) -> bool:
     """Whether it would tell the panel, the engine or Compose something untrue."""
-    return label.lower().startswith(tuple(f"{taken}." for taken in _RESERVED_PREFIXES))
+    return label.lower().startswith(
+        tuple(f"{prefix}." for prefix in _RESERVED_PREFIXES)
+    )
 
 
 def with_settings(spec: ClusterSpec, changes: ContainerChanges) -> ClusterSpec:
     """The definition with other settings of its members' containers."""
-    then: dict[str, Any] = {
+    values: dict[str, Any] = {
         name: changes.get(name, getattr(spec, name)) or "" for name in SETTINGS
     }
-    labels = {**spec.labels, **then["labels"]} if then["labels"] else {}
+    labels = {**spec.labels, **values["labels"]} if values["labels"] else {}
     return replace(
         spec,
-        image=then["image"],
-        memory=normalize_memory(then["memory"]),
-        cpus=normalize_cpus(then["cpus"]),
+        image=values["image"],
+        memory=normalize_memory(values["memory"]),
+        cpus=normalize_cpus(values["cpus"]),
         labels={name: value for name, value in labels.items() if value is not None},
     )
 
 
 def request_setting_problems(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     """Of a new cluster, whose database is empty."""
-    asked = {name: getattr(request, name) for name in ("memory", "cpus", "labels")}
-    named = [offers[host] for host in request.hosts if host in offers]
-    yield from _problems(asked, named, capabilities=capabilities_of(named), db_size=0)
+    requested = {name: getattr(request, name) for name in ("memory", "cpus", "labels")}
+    named = [candidates[host] for host in request.hosts if host in candidates]
+    yield from _problems(
+        requested, named, capabilities=capabilities_of(named), db_size=0
+    )
 
 
 def setting_problems(
     spec: ClusterSpec,
     changes: ContainerChanges,
-    offers: Mapping[str, HostCandidate],
+    candidates: Mapping[str, HostCandidate],
     db_size: int,
 ) -> Iterator[Problem]:
     """Of a cluster that exists."""
-    named = [offers[host] for host in spec.hosts if host in offers]
+    named = [candidates[host] for host in spec.hosts if host in candidates]
     yield from _problems(
         changes, named, capabilities=spec.capabilities, db_size=db_size
     )
@@ -99,24 +103,24 @@ def setting_problems(
 
 
 def _problems(
-    asked: ContainerChanges,
+    requested: ContainerChanges,
     hosts: Iterable[HostCandidate],
     *,
     capabilities: HostCapabilities,
     db_size: int,
 ) -> Iterator[Problem]:
-    said = {name: value for name, value in asked.items() if value}
-    for name in tuple(said):
+    given = {name: value for name, value in requested.items() if value}
+    for name in tuple(given):
         is_limit = name in {"memory", "cpus"}
         if not (capabilities.resource_limits if is_limit else capabilities.containers):
             text = say("This setting applies only to members that run in containers.")
             yield _problem(name, "no_container", text)
-            del said[name]
-    if memory := said.get("memory"):
+            del given[name]
+    if memory := given.get("memory"):
         yield from _memory_problems(memory, db_size)
-    if cpus := said.get("cpus"):
+    if cpus := given.get("cpus"):
         yield from _cpu_problems(cpus, hosts)
-    yield from _label_problems(said.get("labels", {}))
+    yield from _label_problems(given.get("labels", {}))
 
 
 def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
@@ -124,13 +128,13 @@ def _memory_problems(written: str, db_size: int) -> Iterator[Problem]:
         text = say("Write a size such as 512m or 2g.")
         yield _problem("memory", "memory_invalid", text)
         return
-    least = MIN_MEMORY + db_size // _MIB * _MIB
-    if count < least:
+    minimum = MIN_MEMORY + db_size // _MIB * _MIB
+    if count < minimum:
         text = say(
             "Use at least {least} {unit}: etcd needs {base} MB in addition to its "
             "database.",
-            least=format_in_unit(least, least),
-            unit=get_unit_name(least),
+            least=format_in_unit(minimum, minimum),
+            unit=get_unit_name(minimum),
             base=MIN_MEMORY // _MIB,
         )
         yield _problem("memory", "memory_too_small", text)
@@ -147,9 +151,9 @@ def _cpu_problems(written: str, hosts: Iterable[HostCandidate]) -> Iterator[Prob
         )
         yield _problem("cpus", "cpus_too_few", text)
     for host in hosts:
-        there = host.facts.processors if host.facts else None
-        if there and count > there:
-            text = say("{host} has {count} CPUs.", host=host.name, count=there)
+        available = host.facts.processors if host.facts else None
+        if available and count > available:
+            text = say("{host} has {count} CPUs.", host=host.name, count=available)
             yield _problem("cpus", "cpus_too_many", text)
 
 
@@ -180,11 +184,11 @@ def _label_problems(labels: Mapping[str, str | None]) -> Iterator[Problem]:
 
 def _new_image_problems(image: str, version: str) -> Iterator[Problem]:
     """It must carry the release that runs: the way to another one is an upgrade."""
-    wrong = tuple(image_problems(image, version))
-    yield from wrong
+    problems = tuple(image_problems(image, version))
+    yield from problems
     has_release = image_version(image) is not None
     names_none = (split_reference(image) or ("", "", ""))[1:] == ("", "")
-    if not wrong and not has_release and not names_none:
+    if not problems and not has_release and not names_none:
         text = say(
             "The image tag does not contain a version. The image must contain etcd "
             "{version}: with another version, rollback may be impossible.",

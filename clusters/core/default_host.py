@@ -9,41 +9,41 @@ from clusters.core.text import say
 
 
 def with_default_host(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> ClusterRequest:
     """The request on its default host; unchanged if it names one or none is usable."""
-    name = "" if request.hosts else choose_default_host(offers.values())
+    name = "" if request.hosts else choose_default_host(candidates.values())
     return replace(request, hosts=(name,)) if name else request
 
 
-def choose_default_host(offers: Iterable[HostCandidate]) -> str:
+def choose_default_host(candidates: Iterable[HostCandidate]) -> str:
     """The name of the host to take; empty when none is usable.
 
     Containers come before processes, and a host that has an image before one that must
     pull it.
     """
     ranks = []
-    for offer in offers:
-        facts = offer.facts
+    for candidate in candidates:
+        facts = candidate.facts
         if facts is not None and facts.usable:
-            is_process = not offer.capabilities.containers
+            is_process = not candidate.capabilities.containers
             lacks = (not facts.versions, not facts.pullable)
-            ranks.append((is_process, *lacks, offer.name))
+            ranks.append((is_process, *lacks, candidate.name))
     return min(ranks)[-1] if ranks else ""
 
 
-def no_host_problems(offers: Mapping[str, HostCandidate]) -> Iterator[Problem]:
+def no_host_problems(candidates: Mapping[str, HostCandidate]) -> Iterator[Problem]:
     """Why there is no default host: each host with its own reason."""
-    if not offers:
+    if not candidates:
         text = say("There are no hosts yet. Add one in the admin site.")
         yield Problem(field="hosts", code="host_missing", text=text)
         return
     text = say("No host is usable, so none was chosen.")
     yield Problem(field="hosts", code="host_missing", text=text)
-    for offer in offers.values():
-        if offer.facts is None:
+    for candidate in candidates.values():
+        if candidate.facts is None:
             text = say(
                 "{host} has not been checked yet. Try again in a few seconds.",
-                host=offer.name,
+                host=candidate.name,
             )
             yield Problem(field="hosts", code="host_unchecked", text=text)

@@ -42,35 +42,37 @@ EMPTY_REQUEST = ClusterRequest(name="")
 
 def build_spec(
     request: ClusterRequest,
-    offers: Mapping[str, HostCandidate],
-    places: DiscoveryResources = NO_DISCOVERY_RESOURCES,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources = NO_DISCOVERY_RESOURCES,
 ) -> ClusterSpec:
     """The definition for a request; SpecError with every problem when it has any."""
-    request = with_default_host(request, offers)
-    found = tuple(request_problems(request, offers, places))
+    request = with_default_host(request, candidates)
+    found = tuple(request_problems(request, candidates, resources))
     problems = unaccepted_problems(found, request.accept)
     if problems:
         raise SpecError(problems)
-    return build_validated_spec(request, offers, places)
+    return build_validated_spec(request, candidates, resources)
 
 
 def build_validated_spec(
     request: ClusterRequest,
-    offers: Mapping[str, HostCandidate],
-    places: DiscoveryResources,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources,
 ) -> ClusterSpec:
     """The definition for a request that has passed `request_problems`; SpecError when
     the version chosen for it does not fit."""
-    request = with_full_version(request, offers)
-    chosen = [offers[name] for name in unique_hosts(request)]
+    request = with_full_version(request, candidates)
+    chosen = [candidates[name] for name in unique_hosts(request)]
     version = _version(request, chosen)
-    ticket = build_discovery_config(request, chosen, places)
+    discovery_config = build_discovery_config(request, chosen, resources)
     return ClusterSpec(
         name=request.name,
         size=request.size,
         version=str(version),
         host_kind=chosen[0].kind,
-        members=with_fixed_addresses(_members(request, chosen), request, ticket),
+        members=with_fixed_addresses(
+            _members(request, chosen), request, discovery_config
+        ),
         token=request.cluster_token or request.name,
         bootstrap=BootstrapMode(request.bootstrap),
         image=request.image,
@@ -80,7 +82,7 @@ def build_validated_spec(
         bind_address=request.bind_address,
         network=request.network,
         options=without_default_zeros(request.options),
-        ticket=ticket,
+        ticket=discovery_config,
         serves=request.serves,
         store_volume=request.volume,
         snapshot=request.snapshot,
@@ -88,62 +90,70 @@ def build_validated_spec(
 
 
 def default_version(
-    offers: Sequence[HostCandidate], request: ClusterRequest = EMPTY_REQUEST
+    candidates: Sequence[HostCandidate], request: ClusterRequest = EMPTY_REQUEST
 ) -> Version:
     """The newest release that every chosen host has or can get, and that can do what
     is asked; if none is at hand, the newest that there is.
 
     Processes take what is installed, so that no first create waits for a download.
     """
-    offered = [available_releases(offer) for offer in offers if offer.facts is not None]
+    offered = [
+        available_releases(candidate)
+        for candidate in candidates
+        if candidate.facts is not None
+    ]
     common = set.intersection(*offered) if offered else set()
-    able = [version for version in common if is_compatible_version(request, version)]
+    compatible = [
+        version for version in common if is_compatible_version(request, version)
+    ]
     newest = [
         line.newest
         for line in MINOR_RELEASES.values()
         if is_compatible_version(request, line.newest)
     ]
-    return max(able, default=max(newest, default=NEWEST))
+    return max(compatible, default=max(newest, default=NEWEST))
 
 
-def available_releases(offer: HostCandidate) -> set[Version]:
+def available_releases(candidate: HostCandidate) -> set[Version]:
     """The releases that a host has or can get; of processes, those installed."""
-    facts = offer.facts
+    facts = candidate.facts
     written = (*facts.versions, *facts.pullable) if facts else ()
-    if facts and facts.versions and not offer.capabilities.images:
+    if facts and facts.versions and not candidate.capabilities.images:
         written = facts.versions
     return {version for text in written if (version := known_version(text))}
 
 
 def _version(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> Version:
-    asked = known_version(request.version) or image_version(request.image)
-    version = asked or default_version(chosen, request)
+    requested = known_version(request.version) or image_version(request.image)
+    version = requested or default_version(chosen, request)
     dangers = unaccepted_problems(tuple(version_problems(str(version))), request.accept)
-    misfits = tuple(version_compatibility_problems(request, version))
+    incompatible = tuple(version_compatibility_problems(request, version))
     missing = tuple(
-        p for offer in chosen if (p := _missing_release_problem(version, offer))
+        p for candidate in chosen if (p := _missing_release_problem(version, candidate))
     )
     too_new = tuple(option_problems(request.options, version))
-    problems = (*misfits, *dangers, *missing, *too_new)
+    problems = (*incompatible, *dangers, *missing, *too_new)
     if problems:
         raise SpecError(problems)
     return version
 
 
-def _missing_release_problem(version: Version, offer: HostCandidate) -> Problem | None:
+def _missing_release_problem(
+    version: Version, candidate: HostCandidate
+) -> Problem | None:
     """A process host that fetches no releases runs what is installed."""
-    if offer.capabilities.images or offer.facts is None:
+    if candidate.capabilities.images or candidate.facts is None:
         return None
-    if offer.facts.pullable or str(version) in offer.facts.versions:
+    if candidate.facts.pullable or str(version) in candidate.facts.versions:
         return None
     return Problem(
         field="version",
         code="version_not_on_host",
         text=say(
             "etcd {version} is not available on {host}. Available: {versions}.",
-            host=offer.name,
+            host=candidate.name,
             version=str(version),
-            versions=", ".join(offer.facts.versions) or "-",
+            versions=", ".join(candidate.facts.versions) or "-",
         ),
     )
 
@@ -159,16 +169,16 @@ def _members(
     taken = {offer.name: {*offer.leased, *named} for offer in chosen}
     members = []
     for index, name in enumerate(names):
-        offer = chosen[index % len(chosen)]
-        client, peer = blocks[offer.name][index]
+        candidate = chosen[index % len(chosen)]
+        client, peer = blocks[candidate.name][index]
         if index < len(request.preferred_ports):
             old_client, old_peer = request.preferred_ports[index]
-            client = _reserve(old_client, taken[offer.name]) or client
-            peer = _reserve(old_peer, taken[offer.name]) or peer
+            client = _reserve(old_client, taken[candidate.name]) or client
+            peer = _reserve(old_peer, taken[candidate.name]) or peer
         members.append(
             MemberSpec(
                 name=name,
-                host=offer.name,
+                host=candidate.name,
                 client_port=_port_or_default(request.client_ports, index, client),
                 peer_port=_port_or_default(request.peer_ports, index, peer),
                 role=Role.VOTER if index < request.size else Role.PROXY,
@@ -186,22 +196,22 @@ def _reserve(port: int, taken: set[int]) -> int | None:
     return port
 
 
-def _port_or_default(ports: Sequence[int], index: int, otherwise: int) -> int:
-    return ports[index] if ports else otherwise
+def _port_or_default(ports: Sequence[int], index: int, default: int) -> int:
+    return ports[index] if ports else default
 
 
 def _port_block(
-    request: ClusterRequest, offer: HostCandidate
+    request: ClusterRequest, candidate: HostCandidate
 ) -> tuple[tuple[int, int], ...]:
     named = {*request.client_ports, *request.peer_ports}
-    usual = default_port_pair(offer.leased) if request.serves else None
+    usual = default_port_pair(candidate.leased) if request.serves else None
     if usual is not None and not _swaps_ports(usual, request):
         return (usual,)
     count = request.size + request.extra_members
     preferred = {port for pair in request.preferred_ports for port in pair}
-    block = free_block(count, {*offer.leased, *named, *preferred})
+    block = free_block(count, {*candidate.leased, *named, *preferred})
     if block is None:
-        text = say("{host} has no free range of ports left.", host=offer.name)
+        text = say("{host} has no free range of ports left.", host=candidate.name)
         raise SpecError([Problem(field="hosts", code="ports_used_up", text=text)])
     return block
 

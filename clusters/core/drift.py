@@ -26,8 +26,8 @@ MemberKey = int | tuple[str, ...]
 
 def describe_drift(
     spec: ClusterSpec,
-    seen: ObservedCluster,
-    heard: CheckedReports,
+    observed: ObservedCluster,
+    checked: CheckedReports,
     known_id: int,
     next_version: str = "",
 ) -> tuple[Text, ...]:
@@ -36,23 +36,23 @@ def describe_drift(
 
     While the cluster reports an unaccepted ID, its member list is not compared.
     """
-    if heard.found_id:
-        told = say(
+    if checked.found_id:
+        message = say(
             "accept the cluster ID {found}: all members report it instead of {known}.",
-            found=as_hex(heard.found_id),
+            found=as_hex(checked.found_id),
             known=as_hex(known_id),
         )
-        return (*_host_drift(spec, seen), told)
-    listed = _describe_membership_drift(find_membership_drift(spec, heard, known_id))
-    versions = _version_drift(spec, heard.reports, next_version)
-    return (*_host_drift(spec, seen), *listed, *versions)
+        return (*_host_drift(spec, observed), message)
+    listed = _describe_membership_drift(find_membership_drift(spec, checked, known_id))
+    versions = _version_drift(spec, checked.reports, next_version)
+    return (*_host_drift(spec, observed), *listed, *versions)
 
 
-def _host_drift(spec: ClusterSpec, seen: ObservedCluster) -> Iterator[Text]:
+def _host_drift(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Text]:
     if not spec.capabilities.containers:
         return
     for member in spec.members:
-        host = seen.hosts.get(member.host)
+        host = observed.hosts.get(member.host)
         instance = host.instances.get(spec.instance(member)) if host else None
         if instance is not None:
             yield from _container_drift(spec, member, instance)
@@ -86,12 +86,12 @@ class MembershipDrift:
 
 
 def find_membership_drift(
-    spec: ClusterSpec, heard: CheckedReports, known_id: int
+    spec: ClusterSpec, checked: CheckedReports, known_id: int
 ) -> MembershipDrift:
     """Compare etcd's member list. IDs in a restored cluster cannot be predicted, so its
     members are recognized by their peer URLs."""
-    said = [r for r in heard.reports.values() if r.serves and r.members]
-    if heard.found_id or not said:
+    reports = [r for r in checked.reports.values() if r.serves and r.members]
+    if checked.found_id or not reports:
         return MembershipDrift()
     by_id = known_id == spec.predicted_cluster_id()
     planned = {
@@ -99,20 +99,20 @@ def find_membership_drift(
         for member in spec.peers
         if not member.waits_to_join
     }
-    listed = {_listed_key(member, by_id=by_id): member for member in said[0].members}
+    listed = {_listed_key(member, by_id=by_id): member for member in reports[0].members}
     return MembershipDrift(
-        unknown=tuple(m for mark, m in listed.items() if mark not in planned),
-        missing=tuple(name for mark, name in planned.items() if mark not in listed),
+        unknown=tuple(m for key, m in listed.items() if key not in planned),
+        missing=tuple(name for key, name in planned.items() if key not in listed),
     )
 
 
 def _describe_membership_drift(found: MembershipDrift) -> Iterator[Text]:
-    for stranger in found.unknown:
+    for member in found.unknown:
         yield say(
             "remove {name} ({id}) from etcd's member list: it is not in the cluster's "
             "configuration.",
-            name=stranger.name or "?",
-            id=as_hex(stranger.id),
+            name=member.name or "?",
+            id=as_hex(member.id),
         )
     for name in found.missing:
         yield say("add {name}: it is missing from etcd's member list.", name=name)

@@ -67,8 +67,8 @@ def _split(host: str) -> SplitResult:
         raise _invalid(host) from error
     if parts.password:
         raise _with_password()
-    is_whole = port != 0 and not parts.query and not parts.fragment
-    if not is_whole or not _HOST.fullmatch(parts.hostname or "localhost"):
+    is_valid = port != 0 and not parts.query and not parts.fragment
+    if not is_valid or not _HOST.fullmatch(parts.hostname or "localhost"):
         raise _invalid(host)
     if parts.scheme == "ssh" and parts.hostname:
         if parts.path.strip("/"):
@@ -87,9 +87,9 @@ def _host_and_port(parts: SplitResult) -> str:
 
 def _invalid(host: str) -> BackendError:
     advice = say("Use unix:///PATH, tcp://HOST:PORT or ssh://USER@HOST.")
-    meant = _suggest_address(host)
-    if meant != host:
-        advice = say("Write it as {address}.", address=quote(meant, 100))
+    suggestion = _suggest_address(host)
+    if suggestion != host:
+        advice = say("Write it as {address}.", address=quote(suggestion, 100))
     return BackendError(
         say("“{address}” is not a valid engine address.", address=quote(host, 100)),
         code="docker_address_invalid",
@@ -99,9 +99,9 @@ def _invalid(host: str) -> BackendError:
 
 def _suggest_address(host: str) -> str:
     """The address that is probably meant; what was written when none is."""
-    for wrong, begins in _CORRECTIONS:
-        if found := wrong.match(host):
-            return f"{begins}{host[found.end() :]}"
+    for pattern, prefix in _CORRECTIONS:
+        if found := pattern.match(host):
+            return f"{prefix}{host[found.end() :]}"
     return host
 
 

@@ -60,21 +60,25 @@ def start_flags(
 def restore_flags(spec: ClusterSpec, member: MemberSpec, bump: int) -> tuple[str, ...]:
     """The flags of `etcdutl snapshot restore`; see core.revisions for `bump`."""
     others = ",".join(f"{one.name}={spec.peer_url(one)}" for one in spec.voters)
-    raised = (f"--bump-revision={bump}", "--mark-compacted")
+    bump_flags = (f"--bump-revision={bump}", "--mark-compacted")
     return (
         f"--name={member.name}",
         f"--initial-cluster={others}",
         f"--initial-cluster-token={spec.token}",
         f"--initial-advertise-peer-urls={spec.peer_url(member)}",
-        *(raised if spec.raises_revision else ()),
+        *(bump_flags if spec.raises_revision else ()),
     )
 
 
-def relocate_flag_paths(flags: Iterable[str], then: str, now: str) -> tuple[str, ...]:
+def relocate_flag_paths(
+    flags: Iterable[str], old_folder: str, new_folder: str
+) -> tuple[str, ...]:
     """The same flags when the folder that some of them name paths in has moved."""
-    paths = re.compile(rf"(--[\w-]+=){re.escape(then)}(?=/)") if then else None
+    paths = (
+        re.compile(rf"(--[\w-]+=){re.escape(old_folder)}(?=/)") if old_folder else None
+    )
     return tuple(
-        paths.sub(lambda flag: f"{flag[1]}{now}", flag) if paths else flag
+        paths.sub(lambda flag: f"{flag[1]}{new_folder}", flag) if paths else flag
         for flag in flags
     )
 

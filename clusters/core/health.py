@@ -47,15 +47,15 @@ def check_formation(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> O
     Every member must answer a linearizable read, have the predicted IDs, and list
     exactly the planned members.
     """
-    strangers = [f for f in _mismatches(spec, reports) if f]
-    if strangers:
+    mismatches = [f for f in _mismatches(spec, reports) if f]
+    if mismatches:
         return Failed(
             code="identity_mismatch",
-            why=strangers[0],
+            why=mismatches[0],
             advice=say(
                 "Another etcd answers on these ports, or a member has old data."
             ),
-            evidence=tuple(strangers),
+            evidence=tuple(mismatches),
         )
     waiting = [
         m.name for m in spec.voters if not _is_fully_joined(spec, reports.get(m.name))

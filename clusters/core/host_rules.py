@@ -9,11 +9,11 @@ from clusters.core.text import say
 PUBLISHED_BEYOND_LOOPBACK = "published_beyond_loopback"
 
 
-def unknown_host_problem(name: str, offers: Mapping[str, HostCandidate]) -> Problem:
+def unknown_host_problem(name: str, candidates: Mapping[str, HostCandidate]) -> Problem:
     text = say(
         "There is no host named {name}. Choose from: {names}.",
         name=name[:60],
-        names=", ".join(sorted(offers)) or "-",
+        names=", ".join(sorted(candidates)) or "-",
     )
     return Problem(field="hosts", code="host_unknown", text=text)
 
@@ -25,17 +25,19 @@ def mixed_hosts_problem() -> Problem:
     return Problem(field="hosts", code="hosts_mixed", text=text)
 
 
-def unusable_host_problems(offer: HostCandidate) -> Iterator[Problem]:
+def unusable_host_problems(candidate: HostCandidate) -> Iterator[Problem]:
     """Nothing for one that can be used, or that nobody has looked at yet."""
-    if offer.facts is None or offer.facts.usable:
+    if candidate.facts is None or candidate.facts.usable:
         return
     text = say(
         "{host} cannot be used: {reason} {cure}",
-        host=offer.name,
-        reason=offer.facts.reason,
-        cure=offer.facts.cure,
+        host=candidate.name,
+        reason=candidate.facts.reason,
+        cure=candidate.facts.cure,
     )
-    yield Problem(field="hosts", code=offer.facts.code or "host_unusable", text=text)
+    yield Problem(
+        field="hosts", code=candidate.facts.code or "host_unusable", text=text
+    )
 
 
 def exposed_address_problem(address: str, field: str) -> Problem:

@@ -53,48 +53,50 @@ class RetentionEntry:
     in_use: bool = False
 
 
-def key_drops(taken: Collection[RetentionEntry]) -> dict[str, float]:
+def key_drops(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
     """Snapshots whose successor lost a third of the keys or more, and when that was."""
     found = {
         older.key: newer.at
-        for newer, older in pairwise(_newest_first(taken))
+        for newer, older in pairwise(_newest_first(snapshots))
         if older.keys and 3 * newer.keys <= 2 * older.keys
     }
-    return found | {o.key: o.keys_dropped_at for o in taken if o.keys_dropped_at}
+    return found | {o.key: o.keys_dropped_at for o in snapshots if o.keys_dropped_at}
 
 
 def select_expired(
-    taken: Collection[RetentionEntry], rule: RetentionRule, now: float
+    snapshots: Collection[RetentionEntry], rule: RetentionRule, now: float
 ) -> tuple[RetentionEntry, ...]:
     """The snapshots of one cluster that have expired, oldest first."""
-    kept = _protected(taken)
+    retained = _protected(snapshots)
     for seconds, count in rule.periods:
-        kept |= set(_newest_per_period(taken, seconds)[:count])
-    earliest = _earliest_expiry(taken)
+        retained |= set(_newest_per_period(snapshots, seconds)[:count])
+    earliest = _earliest_expiry(snapshots)
     return tuple(
-        one
-        for one in reversed(_newest_first(taken))
-        if one.key in earliest and earliest[one.key] <= now and one.key not in kept
+        snapshot
+        for snapshot in reversed(_newest_first(snapshots))
+        if snapshot.key in earliest
+        and earliest[snapshot.key] <= now
+        and snapshot.key not in retained
     )
 
 
 def predict_expiry(
-    taken: Collection[RetentionEntry], rule: RetentionRule, hours: int, now: float
+    snapshots: Collection[RetentionEntry], rule: RetentionRule, hours: int, now: float
 ) -> dict[str, float]:
     """When snapshots expire if one is taken every `hours`; permanent ones are left out.
 
     The newest one, the newest tested one and those in use stay beyond that time.
     """
-    times = {key: max(at, now) for key, at in _earliest_expiry(taken).items()}
-    scheduled = _scheduled(taken)
+    times = {key: max(at, now) for key, at in _earliest_expiry(snapshots).items()}
+    scheduled = _scheduled(snapshots)
     if not scheduled:
         return times
     interval = hours * _HOUR
-    due = max(now, max(one.at for one in taken) + interval)
+    due = max(now, max(snapshot.at for snapshot in snapshots) + interval)
     ends = [(scheduled[0].key, due)]
     for seconds, count in rule.periods:
         is_open = _period(due, seconds) == _period(scheduled[0].at, seconds)
-        for rank, key in enumerate(_newest_per_period(taken, seconds)[:count]):
+        for rank, key in enumerate(_newest_per_period(snapshots, seconds)[:count]):
             # The next snapshot replaces the newest one, or begins a new period.
             left = (count - rank if rank else 0) if is_open else count - rank - 1
             ends.append((key, _after_periods(due, interval, seconds, left)))
@@ -105,95 +107,111 @@ def predict_expiry(
 
 
 def select_expendable(
-    taken: Collection[RetentionEntry], now: float
+    snapshots: Collection[RetentionEntry], now: float
 ) -> list[RetentionEntry]:
     """The snapshots of one cluster that the disk cap may delete, oldest first.
 
     Of those before a drop in keys it spares the latest and the fullest, so a cluster
     whose key count fluctuates cannot fill the cap for all others.
     """
-    kept, drops = _protected(taken), key_drops(taken)
+    retained, drops = _protected(snapshots), key_drops(snapshots)
     before_drop = [
-        one
-        for one in _scheduled(taken)
-        if one.key in drops and now < drops[one.key] + KEY_DROP_SECONDS
+        snapshot
+        for snapshot in _scheduled(snapshots)
+        if snapshot.key in drops and now < drops[snapshot.key] + KEY_DROP_SECONDS
     ]
     if before_drop:
-        kept |= {before_drop[0].key, max(before_drop, key=lambda one: one.keys).key}
-    return [o for o in reversed(_scheduled(taken)) if o.size and o.key not in kept]
+        retained |= {
+            before_drop[0].key,
+            max(before_drop, key=lambda snapshot: snapshot.keys).key,
+        }
+    return [
+        o for o in reversed(_scheduled(snapshots)) if o.size and o.key not in retained
+    ]
 
 
 def select_over_cap(
     clusters: Mapping[str, Collection[RetentionEntry]],
-    most: int,
+    cap: int,
     now: float,
     exempt: Collection[str] = (),
 ) -> tuple[RetentionEntry, ...]:
-    """What the cap of `most` bytes deletes: always the oldest of the largest user.
+    """What the cap of `cap` bytes deletes: always the oldest of the largest user.
 
     If the cap cannot be met anyway, clusters within an equal share of it lose nothing.
     """
-    used = {cluster: total_size(taken) for cluster, taken in clusters.items()}
-    excess = sum(used.values()) - most
+    used = {cluster: total_size(snapshots) for cluster, snapshots in clusters.items()}
+    excess = sum(used.values()) - cap
     if excess <= 0:
         return ()
     queues = {
         c: select_expendable(clusters[c], now) for c in clusters if c not in exempt
     }
     is_reachable = sum(map(total_size, queues.values())) >= excess
-    share = 0 if is_reachable else most // len(used)
-    going = []
+    share = 0 if is_reachable else cap // len(used)
+    deleted = []
     while excess > 0 and (
         users := [c for c in queues if queues[c] and used[c] > share]
     ):
         largest = max(users, key=lambda cluster: (used[cluster], cluster))
-        going.append(queues[largest].pop(0))
-        used[largest] -= going[-1].size
-        excess -= going[-1].size
-    return tuple(going)
+        deleted.append(queues[largest].pop(0))
+        used[largest] -= deleted[-1].size
+        excess -= deleted[-1].size
+    return tuple(deleted)
 
 
-def total_size(taken: Iterable[RetentionEntry]) -> int:
-    return sum(one.size for one in taken)
+def total_size(snapshots: Iterable[RetentionEntry]) -> int:
+    return sum(snapshot.size for snapshot in snapshots)
 
 
-def _protected(taken: Collection[RetentionEntry]) -> set[str]:
+def _protected(snapshots: Collection[RetentionEntry]) -> set[str]:
     """What neither retention nor the cap deletes, whatever its age."""
-    ordered = _newest_first(taken)
-    proven = [one for one in ordered if one.verified]
-    held = [one for one in taken if one.pinned or one.in_use]
-    return {o.key for o in (*ordered[:1], *_scheduled(taken)[:1], *proven[:1], *held)}
-
-
-def _earliest_expiry(taken: Collection[RetentionEntry]) -> dict[str, float]:
-    """For each snapshot that can expire, the time before which it does not."""
-    drops = key_drops(taken)
+    ordered = _newest_first(snapshots)
+    verified = [snapshot for snapshot in ordered if snapshot.verified]
+    held = [snapshot for snapshot in snapshots if snapshot.pinned or snapshot.in_use]
     return {
-        one.key: max(
-            one.at + SAFETY_SECONDS if one.reason in _SAFETY else 0,
-            drops[one.key] + KEY_DROP_SECONDS if one.key in drops else 0,
-        )
-        for one in taken
-        if one.reason in (SnapshotReason.SCHEDULED, *_SAFETY) and not one.pinned
+        o.key for o in (*ordered[:1], *_scheduled(snapshots)[:1], *verified[:1], *held)
     }
 
 
-def _newest_first(taken: Iterable[RetentionEntry]) -> list[RetentionEntry]:
-    return sorted(taken, key=lambda one: (one.at, one.key), reverse=True)
+def _earliest_expiry(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
+    """For each snapshot that can expire, the time before which it does not."""
+    drops = key_drops(snapshots)
+    return {
+        snapshot.key: max(
+            snapshot.at + SAFETY_SECONDS if snapshot.reason in _SAFETY else 0,
+            drops[snapshot.key] + KEY_DROP_SECONDS if snapshot.key in drops else 0,
+        )
+        for snapshot in snapshots
+        if snapshot.reason in (SnapshotReason.SCHEDULED, *_SAFETY)
+        and not snapshot.pinned
+    }
 
 
-def _scheduled(taken: Iterable[RetentionEntry]) -> list[RetentionEntry]:
-    return _newest_first(one for one in taken if one.reason == SnapshotReason.SCHEDULED)
+def _newest_first(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
+    return sorted(
+        snapshots, key=lambda snapshot: (snapshot.at, snapshot.key), reverse=True
+    )
+
+
+def _scheduled(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
+    return _newest_first(
+        snapshot
+        for snapshot in snapshots
+        if snapshot.reason == SnapshotReason.SCHEDULED
+    )
 
 
 def _period(at: float, seconds: int) -> int:
     return int(at + _THURSDAY) // seconds
 
 
-def _newest_per_period(taken: Collection[RetentionEntry], seconds: int) -> list[str]:
+def _newest_per_period(
+    snapshots: Collection[RetentionEntry], seconds: int
+) -> list[str]:
     periods: dict[int, str] = {}
-    for one in _scheduled(taken):
-        periods.setdefault(_period(one.at, seconds), one.key)
+    for snapshot in _scheduled(snapshots):
+        periods.setdefault(_period(snapshot.at, seconds), snapshot.key)
     return list(periods.values())
 
 

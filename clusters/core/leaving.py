@@ -51,7 +51,7 @@ def build_standalone_container(
     That of a process shares the network of its host, where it is reached as before.
     """
     name, command = spec.instance(member), static_flags(spec, member, DATA_DIR)
-    alone = Container(
+    container = Container(
         name=name,
         image=full_reference(
             spec.image, repository or DEFAULT_REPOSITORY, spec.version
@@ -61,9 +61,9 @@ def build_standalone_container(
         restart=RESTART_POLICY,
     )
     if not spec.capabilities.networks:
-        return alone
+        return container
     return replace(
-        alone,
+        container,
         hostname=member.name,
         network=spec.network_name,
         aliases=network_aliases(spec, member),
@@ -73,7 +73,7 @@ def build_standalone_container(
         # The panel's own name server goes with the panel, and nothing needs it.
         name_servers=() if spec.has_own_dns else spec.ticket.name_servers,
         labels=spec.labels,
-        bounds=replace(alone.bounds, memory=spec.memory, cpus=spec.cpus),
+        bounds=replace(container.bounds, memory=spec.memory, cpus=spec.cpus),
     )
 
 

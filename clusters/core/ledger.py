@@ -50,11 +50,11 @@ class FaultTolerance:
 
 
 def compute_fault_tolerance(
-    now: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
+    current: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
 ) -> FaultTolerance:
     """Of a plan that leads from one definition to another; `serving` are the names of
     the members that serve now. The worst moment on the way stands for all of them."""
-    first, *others = _quorum_states(now, target, serving, plan)
+    first, *others = _quorum_states(current, target, serving, plan)
     between = others[:-1] or others or [first]
     worst = min(reversed(between), key=lambda each: (each.has_quorum, each.survives))
     return FaultTolerance(
@@ -72,11 +72,11 @@ def estimate_seconds(plan: Plan, db_size: int) -> int:
 
 
 def _quorum_states(
-    now: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
+    current: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
 ) -> Iterator[QuorumState]:
     """The state at the start, and after each step that changes it."""
-    hosts = {member.name: member.host for member in (*now.members, *target.members)}
-    voters = {m.name for m in now.peers if m.counts and not m.waits_to_join}
+    hosts = {member.name: member.host for member in (*current.members, *target.members)}
+    voters = {m.name for m in current.peers if m.counts and not m.waits_to_join}
     alive = voters.intersection(serving)
     last = _quorum_state(voters, alive, hosts)
     yield last
@@ -103,11 +103,11 @@ def _quorum_states(
 def _quorum_state(
     voters: Collection[str], alive: Collection[str], hosts: dict[str, str]
 ) -> QuorumState:
-    together = Counter(hosts[name] for name in voters)
+    per_host = Counter(hosts[name] for name in voters)
     return QuorumState(
         voters=len(voters),
         needed=quorum(len(voters)),
         survives=failures_left(len(voters), len(alive)),
         has_quorum=len(alive) >= quorum(len(voters)),
-        on_one_host=max(together.values(), default=0),
+        on_one_host=max(per_host.values(), default=0),
     )

@@ -8,21 +8,27 @@ from clusters.core.text import Text, say
 
 
 def find_auth_issues(
-    reports: Mapping[str, MemberReport], *, has_login: bool, is_lost: bool
+    reports: Mapping[str, MemberReport], *, has_login: bool, is_undecryptable: bool
 ) -> Iterator[HealthIssue]:
-    """One, if authentication is on. `is_lost`: the panel has a login that it cannot
+    """One, if authentication is on. `is_undecryptable`: the panel has a login that it cannot
     read any more. One that was not answered in time is not refused."""
-    asked = [said for said in reports.values() if said.serves and said.wants_login]
-    is_refused = any(said.is_login_refused for said in asked)
-    if asked and has_login and not is_refused:
+    protected = [
+        report for report in reports.values() if report.serves and report.wants_login
+    ]
+    is_refused = any(report.is_login_refused for report in protected)
+    if protected and has_login and not is_refused:
         what = say("Authentication is enabled, and the panel has etcd credentials.")
         yield HealthIssue(code=IssueCode.LOGGED_IN, what=what, is_threat=False)
-    elif asked:
-        what, do = _no_access_messages(is_refused=is_refused, is_lost=is_lost)
+    elif protected:
+        what, do = _no_access_messages(
+            is_refused=is_refused, is_undecryptable=is_undecryptable
+        )
         yield HealthIssue(code=IssueCode.AUTH_ON, what=what, do=do, is_threat=False)
 
 
-def _no_access_messages(*, is_refused: bool, is_lost: bool) -> tuple[Text, Text]:
+def _no_access_messages(
+    *, is_refused: bool, is_undecryptable: bool
+) -> tuple[Text, Text]:
     if is_refused:
         return say(
             "Authentication is enabled, and etcd rejects the panel's credentials. The "
@@ -31,7 +37,7 @@ def _no_access_messages(*, is_refused: bool, is_lost: bool) -> tuple[Text, Text]
             "Set the current etcd credentials. After a restore, users and passwords "
             "are those of the snapshot."
         )
-    if is_lost:
+    if is_undecryptable:
         return say(
             "Authentication is enabled, and the panel's etcd credentials cannot be "
             "decrypted: the panel's secret key has changed."

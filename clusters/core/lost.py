@@ -36,7 +36,7 @@ def is_lost(status: str, cause: str) -> bool:
 
 
 def find_data_volume(
-    spec: ClusterSpec, member: MemberSpec, seen: ObservedCluster
+    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> ObservedVolume | None:
     """The volume with a member's data; None when the data is gone.
 
@@ -44,14 +44,14 @@ def find_data_volume(
     """
     if member.waits_to_join:
         return None
-    host = seen.hosts.get(member.host)
+    host = observed.hosts.get(member.host)
     volume = host.volumes.get(spec.volume(member)) if host else None
     if volume is None or volume.read_error:
         return volume
-    is_ours = volume.belongs_to(seen.installation, spec.name)
+    is_owned = volume.belongs_to(observed.installation, spec.name)
     # A proxy has none, and a learner gets its own from the others.
     is_empty = volume.holds_data is False and member.role == Role.VOTER
-    return volume if is_ours and not is_empty else None
+    return volume if is_owned and not is_empty else None
 
 
 def describe_lost_data(spec: ClusterSpec, member: MemberSpec) -> Text:
@@ -83,14 +83,14 @@ def choose_data_loss_remedy(*, voters: int, serving: int, lost: int) -> DataLoss
     )
 
 
-def data_loss_advice(cure: DataLossRemedy, names: str) -> Text:
+def data_loss_advice(remedy: DataLossRemedy, names: str) -> Text:
     """`names` are the members that have lost their data."""
-    if cure == DataLossRemedy.REPLACE:
+    if remedy == DataLossRemedy.REPLACE:
         return say(
             "Replace {names}: a new member copies the data from the others.",
             names=names,
         )
-    if cure == DataLossRemedy.START_OTHERS:
+    if remedy == DataLossRemedy.START_OTHERS:
         return say(
             "Restart the other members first, then replace {names}.", names=names
         )
@@ -100,9 +100,9 @@ def data_loss_advice(cure: DataLossRemedy, names: str) -> Text:
     )
 
 
-def describe_next_start(hands_off: bool) -> Text:  # noqa: FBT001 (what a cluster says of itself)
+def describe_next_start(is_repair_paused: bool) -> Text:  # noqa: FBT001 (what a cluster says of itself)
     """What the panel does once the data is there again."""
-    if hands_off:
+    if is_repair_paused:
         return say(
             "Automatic repair is paused: the panel starts the member after you resume "
             "it."

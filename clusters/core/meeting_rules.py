@@ -46,8 +46,8 @@ FIELDS: dict[BootstrapMode, frozenset[str]] = {
 
 def discovery_problems(
     request: ClusterRequest,
-    offers: Mapping[str, HostCandidate],
-    places: DiscoveryResources,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources,
 ) -> Iterator[Problem]:
     """Everything wrong with how the members are to meet."""
     mode = BootstrapMode(request.bootstrap)
@@ -56,20 +56,20 @@ def discovery_problems(
     version = Version.parse(request.version)
     if version is not None:
         yield from version_compatibility_problems(request, version)
-    chosen = [offers[name] for name in request.hosts if name in offers]
+    chosen = [candidates[name] for name in request.hosts if name in candidates]
     if not chosen:
         return
     match mode:
         case BootstrapMode.STATIC:
             return
         case BootstrapMode.DISCOVERY_V2:
-            yield from _store_problems(request, chosen, places, StoreProtocol.V2)
+            yield from _store_problems(request, chosen, resources, StoreProtocol.V2)
             yield from _url_problems(request, chosen)
             yield from _v2_path_problems(request)
         case BootstrapMode.DISCOVERY_PUBLIC:
-            yield from _public_problems(request, chosen, places)
+            yield from _public_problems(request, chosen, resources)
         case BootstrapMode.DISCOVERY_V3:
-            yield from _store_problems(request, chosen, places, StoreProtocol.V3)
+            yield from _store_problems(request, chosen, resources, StoreProtocol.V3)
         case BootstrapMode.DNS_SRV:
             yield from srv_problems(request, chosen)
 
@@ -111,27 +111,27 @@ def _unused_field_problems(
 
 def _extra_member_problems(request: ClusterRequest) -> Iterator[Problem]:
     extra = request.extra_members
-    most = BLOCK_MEMBERS - min(max(request.size, 1), MAX_SIZE)
-    if not 0 <= extra <= most:
-        text = say("Choose 0 to {most} extra members.", most=most)
+    maximum = BLOCK_MEMBERS - min(max(request.size, 1), MAX_SIZE)
+    if not 0 <= extra <= maximum:
+        text = say("Choose 0 to {most} extra members.", most=maximum)
         yield _problem("extra_members", "extra_members_invalid", text)
 
 
 def _store_problems(
     request: ClusterRequest,
     chosen: Sequence[HostCandidate],
-    places: DiscoveryResources,
+    resources: DiscoveryResources,
     protocol: StoreProtocol,
 ) -> Iterator[Problem]:
-    asked = request.discovery
-    if asked.token and not _TOKEN.fullmatch(asked.token):
+    discovery = request.discovery
+    if discovery.token and not _TOKEN.fullmatch(discovery.token):
         text = say("Use at most 128 letters, digits, dots, hyphens and underscores.")
         yield _problem("discovery.token", "ticket_invalid", text)
-    if asked.url:
+    if discovery.url:
         return
-    store = select_store(request, protocol, places)
+    store = select_store(request, protocol, resources)
     if store is None:
-        yield _problem("discovery.store", *_no_store(asked.store, protocol))
+        yield _problem("discovery.store", *_no_store(discovery.store, protocol))
         return
     if store.protocol != protocol:
         text = say(
@@ -173,18 +173,18 @@ def _url_problems(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     """A discovery URL that a person brings."""
-    asked = request.discovery
-    if not asked.url:
+    discovery = request.discovery
+    if not discovery.url:
         return
     for name in ("store", "token"):
-        if getattr(asked, name):
+        if getattr(discovery, name):
             text = say("The discovery URL already contains this. Remove one of them.")
             yield _problem(f"discovery.{name}", "discovery_said_twice", text)
-    wrong = url_problem(asked.url)
-    if wrong is not None:
-        yield _problem("discovery.url", "discovery_url_invalid", wrong)
+    problem = url_problem(discovery.url)
+    if problem is not None:
+        yield _problem("discovery.url", "discovery_url_invalid", problem)
         return
-    address = parse_url(asked.url)
+    address = parse_url(discovery.url)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
         yield _problem(
             "discovery.url", "discovery_url_loopback", _container_loopback_message()
@@ -213,13 +213,15 @@ def _v2_path_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 
 def _public_problems(
-    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    resources: DiscoveryResources,
 ) -> Iterator[Problem]:
-    asked = request.discovery
-    service = asked.service or origin_of(asked.url) or places.public_service
-    wrong = url_problem(service)
-    if wrong is not None:
-        yield _problem("discovery.service", "service_address_invalid", wrong)
+    discovery = request.discovery
+    service = discovery.service or origin_of(discovery.url) or resources.public_service
+    problem = url_problem(service)
+    if problem is not None:
+        yield _problem("discovery.service", "service_address_invalid", problem)
         return
     address = parse_url(service)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
@@ -227,10 +229,10 @@ def _public_problems(
             "discovery.service", "service_loopback", _container_loopback_message()
         )
     yield from _url_problems(request, chosen)
-    own = parse_url(asked.url) if asked.url else None
+    own = parse_url(discovery.url) if discovery.url else None
     if own is None:
         return
-    if asked.service and not same_origin(asked.url, service):
+    if discovery.service and not same_origin(discovery.url, service):
         text = say("This is not a URL of {service}.", service=service)
         yield _problem("discovery.url", "service_answer_foreign", text)
     elif not _PUBLIC_PATH.fullmatch(own.path):

@@ -22,33 +22,37 @@ from clusters.core.lost import (
 from clusters.core.text import Text, say, say_count
 
 
-def recommend_for_members(now: ClusterSituation) -> RecommendedAction | None:
+def recommend_for_members(situation: ClusterSituation) -> RecommendedAction | None:
     """Lost data first, then known causes, then what stopped, then what is silent."""
-    if not now.down:
+    if not situation.down:
         return None
-    if not now.has_formed:
-        return _for_unformed_cluster(now)
-    if act := _for_lost_data(now):
-        return act
-    down = [voter for voter in now.down if not is_lost(voter.status, voter.cause)]
+    if not situation.has_formed:
+        return _for_unformed_cluster(situation)
+    if action := _for_lost_data(situation):
+        return action
+    down = [voter for voter in situation.down if not is_lost(voter.status, voter.cause)]
     known = next((voter for voter in down if voter.cause in _BY_CAUSE), None)
     if known is not None:
-        return _BY_CAUSE[known.cause](now, known)
+        return _BY_CAUSE[known.cause](situation, known)
     stopped = [voter for voter in down if voter.is_stopped]
     # One that waits for members of a host that is away says nothing of the reason.
-    away = [voter for voter in down if not voter.is_host_usable]
-    return _for_stopped(now, stopped) if stopped else _investigate((away or down)[0])
+    unreachable = [voter for voter in down if not voter.is_host_usable]
+    return (
+        _for_stopped(situation, stopped)
+        if stopped
+        else _investigate((unreachable or down)[0])
+    )
 
 
 def recommend_snapshot(
-    now: ClusterSituation, voter: ObservedVoter
+    situation: ClusterSituation, voter: ObservedVoter
 ) -> RecommendedAction:
     """Of a member whose data may be the last there is."""
     return RecommendedAction(
         offer=ActionKind.TYPE,
         words=say("Save a snapshot of {member}", member=voter.spec.name),
         does=say("Writes all keys to backup.db in the current folder."),
-        commands=(now.etcdctl(voter, "snapshot save backup.db"),),
+        commands=(situation.etcdctl(voter, "snapshot save backup.db"),),
         member=voter.spec.name,
     )
 
@@ -75,9 +79,9 @@ def recommend_port_check(
     )
 
 
-def _for_unformed_cluster(now: ClusterSituation) -> RecommendedAction:
+def _for_unformed_cluster(situation: ClusterSituation) -> RecommendedAction:
     """A cluster that was never whole is not repaired: its create is done again."""
-    if now.unfinished:
+    if situation.unfinished:
         return RecommendedAction(
             offer=ActionKind.RETRY,
             words=say("Retry the create"),
@@ -92,35 +96,37 @@ def _for_unformed_cluster(now: ClusterSituation) -> RecommendedAction:
     )
 
 
-def _for_lost_data(now: ClusterSituation) -> RecommendedAction | None:
+def _for_lost_data(situation: ClusterSituation) -> RecommendedAction | None:
     """None if no data is lost or unusable, or other members must come back first."""
-    lost = [voter for voter in now.down if is_lost(voter.status, voter.cause)]
+    lost = [voter for voter in situation.down if is_lost(voter.status, voter.cause)]
     if not lost:
-        return _for_unusable_data(now)
-    cure = choose_data_loss_remedy(
-        voters=len(now.voters), serving=len(now.serving), lost=len(lost)
+        return _for_unusable_data(situation)
+    remedy = choose_data_loss_remedy(
+        voters=len(situation.voters), serving=len(situation.serving), lost=len(lost)
     )
-    if cure == DataLossRemedy.REPLACE:
+    if remedy == DataLossRemedy.REPLACE:
         return recommend_replacement(lost[0].spec.name)
-    if cure == DataLossRemedy.START_OTHERS:
+    if remedy == DataLossRemedy.START_OTHERS:
         return None
-    left = [voter.spec.name for voter in now.voters if voter not in lost]
-    if not left:
+    survivors = [voter.spec.name for voter in situation.voters if voter not in lost]
+    if not survivors:
         does = say("No member has usable data, so this needs a snapshot.")
         return RecommendedAction(
             offer=ActionKind.RECOVER, words=say("Recover the cluster"), does=does
         )
     return RecommendedAction(
         offer=ActionKind.RECOVER,
-        words=say("Recover the cluster from {names}", names=", ".join(left)),
+        words=say("Recover the cluster from {names}", names=", ".join(survivors)),
         does=say("Saves the surviving data and recreates all members from it."),
-        member=left[0],
+        member=survivors[0],
     )
 
 
-def _for_unusable_data(now: ClusterSituation) -> RecommendedAction | None:
+def _for_unusable_data(situation: ClusterSituation) -> RecommendedAction | None:
     """Intact data that this release of etcd refuses; the member's log says why."""
-    voter = next((voter for voter in now.down if voter.cause in PERMANENT_CAUSES), None)
+    voter = next(
+        (voter for voter in situation.down if voter.cause in PERMANENT_CAUSES), None
+    )
     return _show_member(voter, _investigation_label(voter)) if voter else None
 
 
@@ -143,28 +149,28 @@ def _start_manually(voter: ObservedVoter) -> RecommendedAction:
 
 
 def _for_stopped(
-    now: ClusterSituation, stopped: Sequence[ObservedVoter]
+    situation: ClusterSituation, stopped: Sequence[ObservedVoter]
 ) -> RecommendedAction:
-    asked = next((voter for voter in stopped if voter.spec.is_stopped), None)
-    if asked is not None:
-        return _start_manually(asked)
+    stopped_by_user = next((voter for voter in stopped if voter.spec.is_stopped), None)
+    if stopped_by_user is not None:
+        return _start_manually(stopped_by_user)
     names = ", ".join(voter.spec.name for voter in stopped)
-    if now.is_paused:
+    if situation.is_paused:
         return RecommendedAction(
             offer=ActionKind.RESUME,
             words=say("Resume automatic repair"),
             does=say("The panel then starts {names} again.", names=names),
         )
-    if now.repairs < MAX_REPAIRS:
-        words = say("Wait: the panel starts {names} again", names=names)
-        return RecommendedAction(offer=ActionKind.NOTHING, words=words)
-    if now.unfinished == "repair":
+    if situation.repairs < MAX_REPAIRS:
+        label = say("Wait: the panel starts {names} again", names=names)
+        return RecommendedAction(offer=ActionKind.NOTHING, words=label)
+    if situation.unfinished == "repair":
         return RecommendedAction(
             offer=ActionKind.RETRY,
             words=say("Retry the repair"),
             does=say(
                 "The panel tried {count} times in ten minutes and pauses now.",
-                count=now.repairs,
+                count=situation.repairs,
             ),
         )
     return _show_member(stopped[0], _investigation_label(stopped[0]))
@@ -174,9 +180,9 @@ def _investigate(voter: ObservedVoter) -> RecommendedAction:
     """What is there and does not serve."""
     if voter.is_host_usable:
         return _show_member(voter, _investigation_label(voter))
-    words = say("Check the host {host}", host=voter.spec.host)
+    label = say("Check the host {host}", host=voter.spec.host)
     return RecommendedAction(
-        offer=ActionKind.HOSTS, words=words, member=voter.spec.name
+        offer=ActionKind.HOSTS, words=label, member=voter.spec.name
     )
 
 
@@ -186,19 +192,19 @@ def _investigation_label(voter: ObservedVoter) -> Text:
     return say("Find out why {member} does not serve", member=voter.spec.name)
 
 
-def _show_member(voter: ObservedVoter, words: Text) -> RecommendedAction:
+def _show_member(voter: ObservedVoter, label: Text) -> RecommendedAction:
     """The table says of each member what is known, with its last log lines."""
     return RecommendedAction(
-        offer=ActionKind.MEMBER, words=words, member=voter.spec.name
+        offer=ActionKind.MEMBER, words=label, member=voter.spec.name
     )
 
 
 def _make_readable(_now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
-    words = say("Make the data of {member} readable", member=voter.spec.name)
-    return _show_member(voter, words)
+    label = say("Make the data of {member} readable", member=voter.spec.name)
+    return _show_member(voter, label)
 
 
-def _free_disk(now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
+def _free_disk(situation: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
     return RecommendedAction(
         offer=ActionKind.TYPE,
         words=say("Free disk space on {host}", host=voter.spec.host),
@@ -206,7 +212,9 @@ def _free_disk(now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction
             "Run this on the host {host} to see the disk usage.",
             host=voter.spec.host,
         ),
-        commands=("docker system df" if now.spec.capabilities.containers else "df -h",),
+        commands=(
+            "docker system df" if situation.spec.capabilities.containers else "df -h",
+        ),
         member=voter.spec.name,
     )
 
@@ -215,11 +223,11 @@ def _free_port(_now: ClusterSituation, voter: ObservedVoter) -> RecommendedActio
     return recommend_port_check([voter], [voter.spec.client_port, voter.spec.peer_port])
 
 
-def _unfreeze(now: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
-    name = shlex.quote(now.spec.instance(voter.spec))
+def _unfreeze(situation: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
+    name = shlex.quote(situation.spec.instance(voter.spec))
     line = f"docker unpause {name} || docker kill --signal=CONT {name}"
-    if not now.spec.capabilities.containers:
-        listen = Endpoint(host=now.spec.bind_address, port=voter.spec.peer_port)
+    if not situation.spec.capabilities.containers:
+        listen = Endpoint(host=situation.spec.bind_address, port=voter.spec.peer_port)
         url = f"listen-peer-urls={listen.url}"
         line = f"pkill -CONT -f {url}"
     return RecommendedAction(

@@ -42,30 +42,32 @@ class ObservedMembers:
     releases: frozenset[str] = frozenset()
 
 
-def quorum_problems(ledger: FaultTolerance, *, can_accept: bool) -> Iterator[Problem]:
+def quorum_problems(
+    tolerance: FaultTolerance, *, can_accept: bool
+) -> Iterator[Problem]:
     """Whether the cluster would stand still on the way. etcd itself refuses that of
     changes of the member list, so there is nothing to accept."""
-    if not ledger.now.has_quorum:
+    if not tolerance.now.has_quorum:
         text = say("The cluster has no quorum. Start its members first.")
         yield _problem("members", "no_quorum", text)
-    elif not ledger.keeps_quorum:
-        at = ledger.after if ledger.during.has_quorum else ledger.during
+    elif not tolerance.keeps_quorum:
+        worst = tolerance.after if tolerance.during.has_quorum else tolerance.during
         yield Problem(
             field="members",
             code=BREAKS_QUORUM,
-            text=_quorum_loss_message(at, ledger.now),
+            text=_quorum_loss_message(worst, tolerance.now),
             can_accept=can_accept,
         )
 
 
-def _quorum_loss_message(at: QuorumState, now: QuorumState) -> Text:
+def _quorum_loss_message(worst: QuorumState, now: QuorumState) -> Text:
     if now.voters == 1:
         return say("This is the only member: reads and writes fail while it is down.")
     return say(
         "No quorum: fewer than {needed} of {voters} voters would serve. Writes and "
         "linearizable reads would stop.",
-        voters=at.voters,
-        needed=at.needed,
+        voters=worst.voters,
+        needed=worst.needed,
     )
 
 
@@ -109,18 +111,18 @@ def even_size_problems(size: int) -> Iterator[Problem]:
 
 def joining_problems(
     spec: ClusterSpec,
-    seen: ObservedMembers,
+    observed: ObservedMembers,
     hosts: Sequence[str],
-    offers: Mapping[str, HostCandidate],
+    candidates: Mapping[str, HostCandidate],
 ) -> Iterator[Problem]:
     """Whether somebody can join now, and on these hosts."""
     voters = [member.name for member in spec.voters if member.counts]
-    down = [name for name in voters if name not in seen.serving]
-    beside_dead = (
+    down = [name for name in voters if name not in observed.serving]
+    can_add_while_down = (
         can_add_while_member_down(spec.version)
         and len(voters) >= _MIN_VOTERS_TO_ADD_WHILE_DOWN
     )
-    if down and not beside_dead:
+    if down and not can_add_while_down:
         text = say(
             "{names} must serve first: etcd {version} adds no member while another one "
             "is down. Start or remove {names}.",
@@ -129,23 +131,25 @@ def joining_problems(
         )
         yield _problem("members", "other_member_down", text)
     for host in dict.fromkeys(hosts):
-        yield from _host_problems(spec, host, offers)
+        yield from _host_problems(spec, host, candidates)
 
 
 def get_eligible_hosts(
-    spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> tuple[str, ...]:
     """The hosts on which a new member of the cluster can run."""
-    return tuple(h for h in sorted(offers) if not any(_host_problems(spec, h, offers)))
+    return tuple(
+        h for h in sorted(candidates) if not any(_host_problems(spec, h, candidates))
+    )
 
 
 def _host_problems(
-    spec: ClusterSpec, host: str, offers: Mapping[str, HostCandidate]
+    spec: ClusterSpec, host: str, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    offer = offers.get(host)
-    if offer is None:
-        yield unknown_host_problem(host, offers)
-    elif offer.kind != spec.host_kind:
+    candidate = candidates.get(host)
+    if candidate is None:
+        yield unknown_host_problem(host, candidates)
+    elif candidate.kind != spec.host_kind:
         yield mixed_hosts_problem()
     elif spec.capabilities.networks and spec.owns_network and host not in spec.hosts:
         text = say(
@@ -156,7 +160,7 @@ def _host_problems(
         )
         yield _problem("hosts", "network_missing", text)
     else:
-        yield from unusable_host_problems(offer)
+        yield from unusable_host_problems(candidate)
 
 
 def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
@@ -189,7 +193,7 @@ def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]
 
 
 def move_leader_problems(
-    member: MemberSpec, seen: ObservedMembers
+    member: MemberSpec, observed: ObservedMembers
 ) -> Iterator[Problem]:
     """etcd waits for a leader that does not answer, and writes nothing meanwhile."""
     if member.role != Role.VOTER:
@@ -198,66 +202,79 @@ def move_leader_problems(
             name=member.name,
         )
         yield _problem("member", "member_not_voter", text)
-    elif member.name not in seen.serving:
+    elif member.name not in observed.serving:
         text = say(
             "{name} is not serving, so it cannot be the leader.", name=member.name
         )
         yield _problem("member", "member_down", text)
 
 
-def starting_problems(member: MemberSpec, seen: ObservedMembers) -> Iterator[Problem]:
-    if member.name in seen.lost:
+def starting_problems(
+    member: MemberSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    if member.name in observed.lost:
         text = say(
             "{name} has lost its data and cannot start. Replace it.", name=member.name
         )
         yield _problem("member", "member_lost", text)
-    elif member.name in seen.running and not member.is_stopped:
+    elif member.name in observed.running and not member.is_stopped:
         text = say("{name} is already running.", name=member.name)
         yield _problem("member", "member_running", text)
 
 
-def stopping_problems(member: MemberSpec, seen: ObservedMembers) -> Iterator[Problem]:
-    if member.is_stopped or member.name not in seen.running:
+def stopping_problems(
+    member: MemberSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    if member.is_stopped or member.name not in observed.running:
         text = say("{name} is not running.", name=member.name)
         yield _problem("member", "member_not_running", text)
 
 
-def get_restart_order(spec: ClusterSpec, seen: ObservedMembers) -> tuple[str, ...]:
+def get_restart_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
     """All voters that run, one by one. The leader comes last, so it moves once."""
-    there = [m.name for m in spec.voters if m.name in seen.running and not m.is_stopped]
-    return tuple(sorted(there, key=lambda name: name == seen.leader))
+    running = [
+        m.name for m in spec.voters if m.name in observed.running and not m.is_stopped
+    ]
+    return tuple(sorted(running, key=lambda name: name == observed.leader))
 
 
-def get_rollout_order(spec: ClusterSpec, seen: ObservedMembers) -> tuple[str, ...]:
+def get_rollout_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
     """Those that stand still first, then all others in turn."""
-    turns = get_restart_order(spec, seen)
-    return (*(m.name for m in spec.members if m.name not in turns), *turns)
+    running = get_restart_order(spec, observed)
+    return (*(m.name for m in spec.members if m.name not in running), *running)
 
 
-def all_serve_problems(spec: ClusterSpec, seen: ObservedMembers) -> Iterator[Problem]:
+def all_serve_problems(
+    spec: ClusterSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
     """Whoever is not meant to stand still must serve before others restart."""
-    meant = [m.name for m in spec.peers if not m.is_stopped]
-    down = ", ".join(name for name in meant if name not in seen.serving)
+    expected = [m.name for m in spec.peers if not m.is_stopped]
+    down = ", ".join(name for name in expected if name not in observed.serving)
     if down:
         text = say("{names} must serve first. Start or replace {names}.", names=down)
         yield _problem("members", "other_member_down", text)
 
 
 def choose_members_to_remove(
-    spec: ClusterSpec, count: int, seen: ObservedMembers
+    spec: ClusterSpec, count: int, observed: ObservedMembers
 ) -> tuple[str, ...]:
     """Who goes when nobody is named: whoever is down, then from the fullest host, the
     newest first and the leader last."""
     staying = [member for member in spec.peers if member.counts]
-    going: list[str] = []
-    while len(going) < count:
+    removed: list[str] = []
+    while len(removed) < count:
         load = Counter(member.host for member in staying)
         ranks = [
-            (m.name in seen.serving, -load[m.host], m.name == seen.leader, -number)
+            (
+                m.name in observed.serving,
+                -load[m.host],
+                m.name == observed.leader,
+                -number,
+            )
             for number, m in enumerate(staying)
         ]
-        going.append(staying.pop(ranks.index(min(ranks))).name)
-    return tuple(going)
+        removed.append(staying.pop(ranks.index(min(ranks))).name)
+    return tuple(removed)
 
 
 def _problem(field: str, code: str, text: Text) -> Problem:

@@ -21,7 +21,7 @@ _NUMBERED = re.compile(r"(.*?)(\d+)")
 def allocate_members(
     spec: ClusterSpec,
     count: int,
-    offers: Mapping[str, HostCandidate],
+    candidates: Mapping[str, HostCandidate],
     *,
     hosts: Sequence[str] = (),
     name: str = "",
@@ -31,8 +31,8 @@ def allocate_members(
     Without hosts, each goes to the one that has the fewest of the cluster's members.
     """
     names = (name,) if name else tuple(_names(spec, count))
-    load = _members_per_host(spec, offers)
-    taken = {host: set(offers[host].leased) for host in offers}
+    load = _members_per_host(spec, candidates)
+    taken = {host: set(candidates[host].leased) for host in candidates}
     addresses = [m.address for m in spec.members if m.address]
     found = []
     for number, chosen in enumerate(names):
@@ -58,28 +58,28 @@ def allocate_members(
 
 
 def allocate_for_peer_url(
-    spec: ClusterSpec, url: str, offers: Mapping[str, HostCandidate]
+    spec: ClusterSpec, url: str, candidates: Mapping[str, HostCandidate]
 ) -> MemberSpec | None:
     """A member that would answer at a peer URL that somebody has announced by hand;
     None when the panel cannot run one there."""
-    where = parse_url(url)
-    if where is None:
+    address = parse_url(url)
+    if address is None:
         return None
-    name = where.host if spec.capabilities.networks else ""
+    name = address.host if spec.capabilities.networks else ""
     if spec.capabilities.networks and not is_dns_label(name):
         return None
-    found = allocate_members(spec, 1, offers, name=name)[0]
+    found = allocate_members(spec, 1, candidates, name=name)[0]
     if not spec.capabilities.networks:
-        found = replace(found, peer_port=where.port)
+        found = replace(found, peer_port=address.port)
     return found if spec.peer_url(found) == url else None
 
 
 def _members_per_host(
-    spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> Counter[str]:
     """How many members each of their hosts has, without hosts that are away."""
     load = Counter(member.host for member in spec.peers)
-    usable = [h for h in load if (facts := offers[h].facts) is None or facts.usable]
+    usable = [h for h in load if (facts := candidates[h].facts) is None or facts.usable]
     return Counter({host: load[host] for host in usable or load})
 
 
@@ -116,9 +116,9 @@ def _next_address(taken: Sequence[str]) -> str:
 
 def _volume(spec: ClusterSpec, name: str) -> str:
     """Empty for the usual one, unless that holds data of an earlier member."""
-    kept = {old.volume for old in spec.old_data}
-    usual = f"{spec.name}-{name}-data"
-    volume = usual
-    while volume in kept:
+    retained = {old.volume for old in spec.old_data}
+    default = f"{spec.name}-{name}-data"
+    volume = default
+    while volume in retained:
         volume = next_volume(volume)
-    return "" if volume == usual else volume
+    return "" if volume == default else volume

@@ -22,95 +22,106 @@ from clusters.core.text import Text, say
 _FINE = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
 
 
-def recommend_action(now: ClusterSituation) -> RecommendedAction | None:
+def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:
     """One act; None when there is nothing to do, or nothing is known."""
-    if now.is_held:
+    if situation.is_held:
         does = say(
             "Paused: {title}. No other operation can start until you resume or roll "
             "back.",
-            title=OPERATIONS[now.running].title(now.spec.name),
+            title=OPERATIONS[situation.running].title(situation.spec.name),
         )
         return RecommendedAction(
             offer=ActionKind.WATCH, words=say("Resume or roll back"), does=does
         )
-    if now.running:
+    if situation.running:
         return RecommendedAction(
-            offer=ActionKind.WATCH, words=OPERATIONS[now.running].watch_label
+            offer=ActionKind.WATCH, words=OPERATIONS[situation.running].watch_label
         )
-    if now.state in _FINE:
+    if situation.state in _FINE:
         return None
-    return _remedy(now)
+    return _remedy(situation)
 
 
-def _remedy(now: ClusterSituation) -> RecommendedAction | None:
-    if now.code == IssueCode.DEFINITION_OUTDATED:
+def _remedy(situation: ClusterSituation) -> RecommendedAction | None:
+    if situation.code == IssueCode.DEFINITION_OUTDATED:
         return RecommendedAction(
             offer=ActionKind.ADOPT, words=say("Review the differences")
         )
-    if now.unfinished == "delete":
+    if situation.unfinished == "delete":
         does = say("Removes the cluster's remaining resources and their data.")
         return RecommendedAction(
             offer=ActionKind.RETRY, words=say("Retry the delete"), does=does
         )
-    return _raise_quota(now) or _for_main_issue(now) or recommend_for_members(now)
+    return (
+        _raise_quota(situation)
+        or _for_main_issue(situation)
+        or recommend_for_members(situation)
+    )
 
 
-def _raise_quota(now: ClusterSituation) -> RecommendedAction | None:
-    if now.code not in SPACE_CODES or now.proposed_quota is None:
+def _raise_quota(situation: ClusterSituation) -> RecommendedAction | None:
+    if situation.code not in SPACE_CODES or situation.proposed_quota is None:
         return None
     return RecommendedAction(
         offer=ActionKind.RAISE_QUOTA,
         words=say("Raise quota"),
         does=say("Restarts the members one at a time, then clears the alarm."),
-        quota=now.proposed_quota,
+        quota=situation.proposed_quota,
     )
 
 
-def _for_main_issue(now: ClusterSituation) -> RecommendedAction | None:
+def _for_main_issue(situation: ClusterSituation) -> RecommendedAction | None:
     """What the concern that leads the verdict asks for."""
-    if now.code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET} and now.can_accept:
-        is_id = now.code == IssueCode.OTHER_ID
-        words = say("Accept the new cluster ID") if is_id else say("Accept the data")
-        return RecommendedAction(offer=ActionKind.ACCEPT, words=words)
-    if now.code == IssueCode.FOREIGN_PROCESS:
-        taken = [
-            voter for voter in now.voters if voter.cause == IssueCode.FOREIGN_PROCESS
+    if (
+        situation.code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET}
+        and situation.can_accept
+    ):
+        is_id = situation.code == IssueCode.OTHER_ID
+        label = say("Accept the new cluster ID") if is_id else say("Accept the data")
+        return RecommendedAction(offer=ActionKind.ACCEPT, words=label)
+    if situation.code == IssueCode.FOREIGN_PROCESS:
+        blocked = [
+            voter
+            for voter in situation.voters
+            if voter.cause == IssueCode.FOREIGN_PROCESS
         ]
-        ports = [voter.spec.client_port for voter in taken]
-        return recommend_port_check(taken, ports) if taken else None
-    if now.code in {IssueCode.DIFFERS, IssueCode.CORRUPT} and (
-        member := now.corrupt_member or now.divergent_member
+        ports = [voter.spec.client_port for voter in blocked]
+        return recommend_port_check(blocked, ports) if blocked else None
+    if situation.code in {IssueCode.DIFFERS, IssueCode.CORRUPT} and (
+        member := situation.corrupt_member or situation.divergent_member
     ):
         return recommend_replacement(member)
-    if now.code == IssueCode.DATA_REMOVED:
+    if situation.code == IssueCode.DATA_REMOVED:
         emptied = next(
-            (voter for voter in now.voters if voter.cause == DATA_REMOVED), None
+            (voter for voter in situation.voters if voter.cause == DATA_REMOVED), None
         )
-        return recommend_snapshot(now, emptied) if emptied else None
-    return _for_commands(now) if now.commands else None
+        return recommend_snapshot(situation, emptied) if emptied else None
+    return _for_commands(situation) if situation.commands else None
 
 
-def _for_commands(now: ClusterSituation) -> RecommendedAction:
+def _for_commands(situation: ClusterSituation) -> RecommendedAction:
     """What etcdctl mends; a full database the panel mends as well."""
-    typed = RecommendedAction(
-        offer=ActionKind.TYPE, words=_command_label(now), commands=now.commands
+    manual = RecommendedAction(
+        offer=ActionKind.TYPE,
+        words=_command_label(situation),
+        commands=situation.commands,
     )
-    if _only_alarm_remains(now) and not now.lacks_credentials:
-        return replace(typed, offer=ActionKind.CLEAR_ALARMS)
-    if now.code not in SPACE_CODES or now.lacks_credentials:
-        return typed
+    if _only_alarm_remains(situation) and not situation.lacks_credentials:
+        return replace(manual, offer=ActionKind.CLEAR_ALARMS)
+    if situation.code not in SPACE_CODES or situation.lacks_credentials:
+        return manual
     does = say("Compacts and defragments the database, then clears the alarm.")
-    return replace(typed, offer=ActionKind.FREE_SPACE, does=does)
+    return replace(manual, offer=ActionKind.FREE_SPACE, does=does)
 
 
-def _only_alarm_remains(now: ClusterSituation) -> bool:
+def _only_alarm_remains(situation: ClusterSituation) -> bool:
     """The cause is gone, and only the alarm is left."""
-    return all(command.endswith("disarm") for command in now.commands)
+    return all(command.endswith("disarm") for command in situation.commands)
 
 
-def _command_label(now: ClusterSituation) -> Text:
-    if _only_alarm_remains(now):
+def _command_label(situation: ClusterSituation) -> Text:
+    if _only_alarm_remains(situation):
         return say("Clear the alarm")
-    if now.code == IssueCode.CORRUPT:
+    if situation.code == IssueCode.CORRUPT:
         return say("Compare the data of the members")
     return say("Compact and defragment the database")

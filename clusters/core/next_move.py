@@ -79,78 +79,88 @@ Transition = Continue | RollBack | Pause | End
 
 
 def decide_transition(
-    now: OperationStatus, failure: Failed | None, *, is_complete: bool
+    status: OperationStatus, failure: Failed | None, *, is_complete: bool
 ) -> Transition:
     """What follows when no step runs: one has failed, all are done, or some are left.
 
     A failure comes first, then a request to cancel, then one to pause. A create listens
     to a cancel until its very end, since a delete of its cluster is one.
     """
-    if now.ending is not None:
-        return _during_rollback(now, now.ending, failure, is_complete=is_complete)
-    if failure is not None and (move := _after_failure(now, failure)):
-        return move
-    listens = now.rules.rolls_back or (not is_complete and _can_cancel(now))
-    if now.cancelled_by is not None and listens:
-        return _cancelled(now, now.cancelled_by)
-    return End(EndState.SUCCEEDED) if is_complete else _continue_or_pause(now)
+    if status.ending is not None:
+        return _during_rollback(status, status.ending, failure, is_complete=is_complete)
+    if failure is not None and (transition := _after_failure(status, failure)):
+        return transition
+    honors_cancel = status.rules.rolls_back or (not is_complete and _can_cancel(status))
+    if status.cancelled_by is not None and honors_cancel:
+        return _cancelled(status, status.cancelled_by)
+    return End(EndState.SUCCEEDED) if is_complete else _continue_or_pause(status)
 
 
-def _after_failure(now: OperationStatus, failure: Failed) -> Transition | None:
+def _after_failure(status: OperationStatus, failure: Failed) -> Transition | None:
     """None: a create that was cancelled as well is told to be cancelled."""
-    if now.cancelled_by is None and now.rolls_back_turn:
+    if status.cancelled_by is None and status.rolls_back_turn:
         return RollBack(EndState.PAUSED, failure)
-    if now.cancelled_by is None and now.pauses_on_failure and now.progress.active_turn:
+    if (
+        status.cancelled_by is None
+        and status.pauses_on_failure
+        and status.progress.active_turn
+    ):
         return Pause(failure)
-    if _should_roll_back(now):
-        return RollBack(_failure_state(now), failure)
-    if now.cancelled_by is None or not now.rules.rolls_back:
-        return End(_failure_state(now), failure)
+    if _should_roll_back(status):
+        return RollBack(_failure_state(status), failure)
+    if status.cancelled_by is None or not status.rules.rolls_back:
+        return End(_failure_state(status), failure)
     return None
 
 
-def _continue_or_pause(now: OperationStatus) -> Transition:
+def _continue_or_pause(status: OperationStatus) -> Transition:
     """Nothing has failed, and steps are left."""
-    if now.rolls_back_turn:
-        return RollBack(EndState.PAUSED, _turn_rolled_back(now))
-    return Pause() if now.paused_by and now.progress.is_between_turns else Continue()
+    if status.rolls_back_turn:
+        return RollBack(EndState.PAUSED, _turn_rolled_back(status))
+    return (
+        Pause() if status.paused_by and status.progress.is_between_turns else Continue()
+    )
 
 
-def _should_roll_back(now: OperationStatus) -> bool:
+def _should_roll_back(status: OperationStatus) -> bool:
     """Whether what a failure has left is removed."""
-    if now.is_applied:
+    if status.is_applied:
         return False
-    if now.rules.rollback:
-        return now.touched
-    return now.rules.rolls_back and not now.keep_on_failure and not now.may_hold_data
+    if status.rules.rollback:
+        return status.touched
+    return (
+        status.rules.rolls_back
+        and not status.keep_on_failure
+        and not status.may_hold_data
+    )
 
 
-def _can_cancel(now: OperationStatus) -> bool:
+def _can_cancel(status: OperationStatus) -> bool:
     """What cannot be taken back can still stop between two members."""
-    is_whole = not now.touched or now.progress.is_between_turns
-    return now.rules.can_cancel_once_begun or is_whole
+    is_consistent = not status.touched or status.progress.is_between_turns
+    return status.rules.can_cancel_once_begun or is_consistent
 
 
-def _failure_state(now: OperationStatus) -> EndState:
-    return EndState.FAILED if now.touched else EndState.REJECTED
+def _failure_state(status: OperationStatus) -> EndState:
+    return EndState.FAILED if status.touched else EndState.REJECTED
 
 
 def _during_rollback(
-    now: OperationStatus, to: EndState, failure: Failed | None, *, is_complete: bool
+    status: OperationStatus, to: EndState, failure: Failed | None, *, is_complete: bool
 ) -> Transition:
     """It goes on to its end, whoever asks otherwise."""
     if failure is None and not is_complete:
         return Continue()
-    if to == EndState.PAUSED and now.cancelled_by is not None:
-        return _cancelled(now, now.cancelled_by)  # after one member, all others
+    if to == EndState.PAUSED and status.cancelled_by is not None:
+        return _cancelled(status, status.cancelled_by)  # after one member, all others
     if failure is None:
         return Pause() if to == EndState.PAUSED else End(to)
     advice = say(
         "Fix the cause, then delete the cluster to remove its remaining resources."
     )
-    if now.rules.rollback:
-        advice = now.rules.rollback.failed_advice
-    still = Failed(
+    if status.rules.rollback:
+        advice = status.rules.rollback.failed_advice
+    rollback_failure = Failed(
         code="roll_back_failed",
         why=say("The rollback failed: {why}", why=failure.why),
         advice=advice,
@@ -158,33 +168,33 @@ def _during_rollback(
         remedy=failure.remedy,
     )
     if to == EndState.PAUSED:
-        return Pause(replace(still, advice=failure.advice))
-    return End(EndState.NEEDS_OPERATOR, still)
+        return Pause(replace(rollback_failure, advice=failure.advice))
+    return End(EndState.NEEDS_OPERATOR, rollback_failure)
 
 
-def _turn_rolled_back(now: OperationStatus) -> Failed:
-    latest = now.progress.latest
+def _turn_rolled_back(status: OperationStatus) -> Failed:
+    latest = status.progress.latest
     name = latest.member if latest else ""
-    why = say("{who} rolled back {name}.", who=now.paused_by, name=name)
-    return Failed(code="taken_back", why=why)
+    reason = say("{who} rolled back {name}.", who=status.paused_by, name=name)
+    return Failed(code="taken_back", why=reason)
 
 
-def _cancelled(now: OperationStatus, by: str) -> Transition:
-    why = say("{who} cancelled it.", who=by)
-    if now.rules.rolls_back and (now.is_delete or not now.may_hold_data):
+def _cancelled(status: OperationStatus, by: str) -> Transition:
+    reason = say("{who} cancelled it.", who=by)
+    if status.rules.rolls_back and (status.is_delete or not status.may_hold_data):
         advice = say(
             "All resources that the operation created were removed. A retry starts "
             "from the beginning."
         )
         return RollBack(
-            EndState.CANCELLED, Failed(code="cancelled", why=why, advice=advice)
+            EndState.CANCELLED, Failed(code="cancelled", why=reason, advice=advice)
         )
     advice = say("Everything that existed before is unchanged.")
-    if now.is_applied:
+    if status.is_applied:
         advice = say("The change is applied; only the final write check was skipped.")
-    elif now.rules.rollback and now.touched:
+    elif status.rules.rollback and status.touched:
         undone = Failed(
-            code="cancelled", why=why, advice=now.rules.rollback.cancelled_advice
+            code="cancelled", why=reason, advice=status.rules.rollback.cancelled_advice
         )
         return RollBack(EndState.CANCELLED, undone)
-    return End(EndState.CANCELLED, Failed(code="cancelled", why=why, advice=advice))
+    return End(EndState.CANCELLED, Failed(code="cancelled", why=reason, advice=advice))

@@ -156,9 +156,9 @@ class OperationRules:
     # Members are observed by the operation alone.
     pauses_health_checks: bool = True
 
-    def describe_progress(self, course: RolloutProgress) -> Text:
+    def describe_progress(self, progress: RolloutProgress) -> Text:
         """In what state the cluster is meanwhile."""
-        done, total = len(course.changed), len(course.members)
+        done, total = len(progress.changed), len(progress.members)
         return replace(self.progress_message, params={"done": done, "total": total})
 
 
@@ -437,6 +437,6 @@ OPERATIONS: dict[str, OperationRules] = {
 }
 
 
-def select_kinds(rule: Callable[[OperationRules], bool]) -> tuple[str, ...]:
+def select_kinds(predicate: Callable[[OperationRules], bool]) -> tuple[str, ...]:
     """The kinds of which a rule holds."""
-    return tuple(kind for kind, rules in OPERATIONS.items() if rule(rules))
+    return tuple(kind for kind, rules in OPERATIONS.items() if predicate(rules))

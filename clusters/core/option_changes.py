@@ -23,15 +23,15 @@ OptionChanges = Mapping[str, Value | None]
 QUOTA = "quota_backend_bytes"
 
 
-def apply_option_changes(now: Options, changes: OptionChanges) -> dict[str, Value]:
+def apply_option_changes(current: Options, changes: OptionChanges) -> dict[str, Value]:
     """All options of the cluster afterwards."""
-    whole = {**now, **changes}
+    merged = {**current, **changes}
     return without_default_zeros(
-        {n: value for n, value in whole.items() if value is not None}
+        {n: value for n, value in merged.items() if value is not None}
     )
 
 
-def plan_option_rounds(now: Options, then: Options) -> tuple[Options, ...]:
+def plan_option_rounds(current: Options, target: Options) -> tuple[Options, ...]:
     """The options that all members get one after the other, one set each round.
 
     While members differ, none may wait less long for a heartbeat than the others take
@@ -39,32 +39,34 @@ def plan_option_rounds(now: Options, then: Options) -> tuple[Options, ...]:
     lot, the longer election timeout goes first, or last.
     """
     heartbeats = [
-        _milliseconds(o, "heartbeat_interval", DEFAULT_HEARTBEAT) for o in (now, then)
+        _milliseconds(o, "heartbeat_interval", DEFAULT_HEARTBEAT)
+        for o in (current, target)
     ]
     elections = [
-        _milliseconds(o, "election_timeout", DEFAULT_ELECTION) for o in (now, then)
+        _milliseconds(o, "election_timeout", DEFAULT_ELECTION)
+        for o in (current, target)
     ]
     if max(heartbeats) < min(elections):
-        return (then,)
+        return (target,)
     between = {
-        **then,
+        **target,
         "heartbeat_interval": min(heartbeats),
         "election_timeout": max(elections),
     }
-    return between, then
+    return between, target
 
 
 def option_change_problems(
     spec: ClusterSpec, changes: OptionChanges, container: ContainerChanges, db_size: int
 ) -> Iterator[Problem]:
     """Of a change of options, for a database of so many bytes."""
-    then = apply_option_changes(spec.options, changes)
-    if then == dict(spec.options) and with_settings(spec, container) == spec:
+    target = apply_option_changes(spec.options, changes)
+    if target == dict(spec.options) and with_settings(spec, container) == spec:
         text = say("The cluster already has these options.")
         yield Problem(field="options", code="options_unchanged", text=text)
         return
-    yield from option_problems(then, Version.parse(spec.version))
-    yield from quota_problems(then, db_size)
+    yield from option_problems(target, Version.parse(spec.version))
+    yield from quota_problems(target, db_size)
 
 
 def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:

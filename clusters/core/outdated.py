@@ -123,13 +123,13 @@ def _member_differences(
             names=", ".join(sorted(one.name for one in candidates)),
         )
     elif volume != defined.volume(before):
-        what = say("The volume of {name}", name=name)
-        yield _difference(what, volume, defined.volume(before))
+        subject = say("The volume of {name}", name=name)
+        yield _difference(subject, volume, defined.volume(before))
     elif name in found.members and not found.members[name].is_recorded:
         yield say("{name} was recreated.", name=name)
     if _location(member) != _location(before):
-        what = say("The location of {name}", name=name)
-        yield _difference(what, _location(member), _location(before))
+        subject = say("The location of {name}", name=name)
+        yield _difference(subject, _location(member), _location(before))
 
 
 def _location(member: MemberSpec) -> str:
@@ -144,11 +144,11 @@ def _settings(spec: ClusterSpec) -> dict[str, str]:
     }
 
 
-def _difference(what: Text | str, now: str, before: str) -> Text:
+def _difference(subject: Text | str, now: str, before: str) -> Text:
     unset = say("not set")
     return say(
         "{what} is {now} (in the configuration: {before}).",
-        what=what,
+        what=subject,
         now=now or unset,
         before=before or unset,
     )

@@ -24,12 +24,12 @@ _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
 
 
 def placement_problems(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     """Everything wrong with where members are to run and be reached."""
-    yield from _host_problems(request, offers)
+    yield from _host_problems(request, candidates)
     yield from _address_problems(request)
-    yield from _port_problems(request, offers)
+    yield from _port_problems(request, candidates)
 
 
 def unique_hosts(request: ClusterRequest) -> tuple[str, ...]:
@@ -47,19 +47,19 @@ def _problem(field: str, code: str, text: Text) -> Problem:
 
 
 def _host_problems(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     if not request.hosts:
-        yield from no_host_problems(offers)
-        yield from _usable_problems(tuple(offers.values()))
+        yield from no_host_problems(candidates)
+        yield from _usable_problems(tuple(candidates.values()))
         return
     names = unique_hosts(request)
     for name in names:
-        if name not in offers:
-            yield unknown_host_problem(name, offers)
-    chosen = [offers[name] for name in names if name in offers]
+        if name not in candidates:
+            yield unknown_host_problem(name, candidates)
+    chosen = [candidates[name] for name in names if name in candidates]
     yield from _usable_problems(chosen)
-    kinds = {offer.kind for offer in chosen}
+    kinds = {candidate.kind for candidate in chosen}
     if len(kinds) > 1:
         yield mixed_hosts_problem()
     yield from _process_problems(request, capabilities_of(chosen))
@@ -67,8 +67,8 @@ def _host_problems(
 
 
 def _usable_problems(chosen: Sequence[HostCandidate]) -> Iterator[Problem]:
-    for offer in chosen:
-        yield from unusable_host_problems(offer)
+    for candidate in chosen:
+        yield from unusable_host_problems(candidate)
 
 
 def _process_problems(
@@ -91,7 +91,9 @@ def _network_problems(
     if request.network and not is_object_name(request.network):
         text = say("Use letters, digits, dots, hyphens and underscores.")
         yield _problem("network", "network_invalid", text)
-    engines = [offer for offer in chosen if offer.capabilities.needs_overlay]
+    engines = [
+        candidate for candidate in chosen if candidate.capabilities.needs_overlay
+    ]
     if len(engines) > 1 and not request.network:
         text = say(
             "Members on several engines need a network that spans them. Choose an "
@@ -115,7 +117,7 @@ def _address_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 
 def _port_problems(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
     hosts = unique_hosts(request) or ("",)
     first_named: dict[tuple[str, int], str] = {}
@@ -133,7 +135,7 @@ def _port_problems(
             yield _problem(field, "ports_count", text)
         for index, port in enumerate(ports):
             host = hosts[index % len(hosts)]
-            yield from _one_port_problems(field, port, offers.get(host))
+            yield from _one_port_problems(field, port, candidates.get(host))
             if (host, port) in first_named:
                 text = _duplicate_port_message(
                     port, same_list=first_named[host, port] == field
@@ -149,7 +151,7 @@ def _duplicate_port_message(port: int, *, same_list: bool) -> Text:
 
 
 def _one_port_problems(
-    field: str, port: int, offer: HostCandidate | None
+    field: str, port: int, candidate: HostCandidate | None
 ) -> Iterator[Problem]:
     if not FIRST_PORT <= port <= LAST_PORT:
         text = say(
@@ -160,11 +162,11 @@ def _one_port_problems(
             high=LAST_PORT,
         )
         yield _problem(field, "port_out_of_range", text)
-    if offer is not None and port in offer.leased:
+    if candidate is not None and port in candidate.leased:
         text = say(
             "The cluster {cluster} already uses port {port} on {host}.",
             port=port,
-            host=offer.name,
-            cluster=offer.leased[port],
+            host=candidate.name,
+            cluster=candidate.leased[port],
         )
         yield _problem(field, "port_leased", text)

@@ -79,36 +79,38 @@ class DestinationRequest:
     secrets: DestinationSecrets
 
 
-def build_destination_request(said: Mapping[str, Any]) -> DestinationRequest:
+def build_destination_request(values: Mapping[str, Any]) -> DestinationRequest:
     """By the names of its fields, as each door has them."""
-    where = ("address", "endpoint", "region", "virtual_host", "ca")
+    address_fields = ("address", "endpoint", "region", "virtual_host", "ca")
     secrets = ("access_key", "secret_key", "passphrase")
     return DestinationRequest(
-        name=said["name"],
-        where=DestinationAddress(**{name: said[name] for name in where}),
-        secrets=DestinationSecrets(**{name: said[name] for name in secrets}),
+        name=values["name"],
+        where=DestinationAddress(**{name: values[name] for name in address_fields}),
+        secrets=DestinationSecrets(**{name: values[name] for name in secrets}),
     )
 
 
 def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
     """Everything that can be told without a look at the place."""
-    where, secrets = request.where, request.secrets
+    location, secrets = request.where, request.secrets
     if not is_dns_label(request.name):
         yield _problem("name", "name_invalid", dns_label_message())
-    yield from _bucket_problems(where) if where.is_bucket else _folder_problems(where)
-    yield from key_problems(where, secrets)
+    yield from (
+        _bucket_problems(location) if location.is_bucket else _folder_problems(location)
+    )
+    yield from key_problems(location, secrets)
     if secrets.passphrase and len(secrets.passphrase) < MIN_PASSPHRASE_LENGTH:
         text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
         yield _problem("passphrase", "passphrase_short", text)
 
 
 def key_problems(
-    where: DestinationAddress, secrets: DestinationSecrets
+    location: DestinationAddress, secrets: DestinationSecrets
 ) -> Iterator[Problem]:
     """A bucket is only asked with a key: without one, some clients ask the cloud."""
     given = {"access_key": secrets.access_key, "secret_key": secrets.secret_key}
     for name, value in given.items():
-        if where.is_bucket and not value:
+        if location.is_bucket and not value:
             text = say("An S3 server needs an access key ID and its secret.")
             yield _problem(name, "key_missing", text)
         if value and not (value.isascii() and value.isprintable() and " " not in value):
@@ -116,43 +118,43 @@ def key_problems(
             yield _problem(name, "key_invalid", text)
 
 
-def _folder_problems(where: DestinationAddress) -> Iterator[Problem]:
-    parts = where.address.split("/")
-    if not where.address.startswith("/") or not where.address.isprintable():
+def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
+    parts = location.address.split("/")
+    if not location.address.startswith("/") or not location.address.isprintable():
         text = say(
             "Enter a folder that begins with /, or a bucket such as s3://backups/etcd."
         )
         yield _problem("address", "address_invalid", text)
         return  # it may be meant as a bucket
-    if ".." in parts or "." in parts or where.address.strip("/") == "":
+    if ".." in parts or "." in parts or location.address.strip("/") == "":
         text = say("Enter the folder's full path, without “.” and “..”.")
         yield _problem("address", "address_invalid", text)
     for name in ("endpoint", "region", "virtual_host", "ca"):
-        if getattr(where, name):
+        if getattr(location, name):
             text = say("This is for S3 only. Leave it empty for a folder.")
             yield _problem(name, "only_for_buckets", text)
 
 
-def _bucket_problems(where: DestinationAddress) -> Iterator[Problem]:
-    if not _BUCKET_NAME.fullmatch(where.bucket):
+def _bucket_problems(location: DestinationAddress) -> Iterator[Problem]:
+    if not _BUCKET_NAME.fullmatch(location.bucket):
         text = say(
             "The name of a bucket has 3 to 63 lowercase letters, digits, dots and "
             "hyphens."
         )
         yield _problem("address", "bucket_invalid", text)
-    steps = where.prefix.split("/") if where.prefix else []
-    if not all(_FOLDER_NAME.fullmatch(s) and s.strip(".") for s in steps):
+    segments = location.prefix.split("/") if location.prefix else []
+    if not all(_FOLDER_NAME.fullmatch(s) and s.strip(".") for s in segments):
         text = say(
             "The folder in the bucket may contain letters, digits and _ . = + - "
             "between single slashes."
         )
         yield _problem("address", "folder_invalid", text)
-    if where.endpoint and (wrong := url_problem(where.endpoint)):
-        yield _problem("endpoint", "endpoint_invalid", wrong)
-    if where.region and not _REGION.fullmatch(where.region):
+    if location.endpoint and (problem := url_problem(location.endpoint)):
+        yield _problem("endpoint", "endpoint_invalid", problem)
+    if location.region and not _REGION.fullmatch(location.region):
         text = say("Use lowercase letters, digits and hyphens, such as eu-central-1.")
         yield _problem("region", "region_invalid", text)
-    if where.ca and _PEM not in where.ca:
+    if location.ca and _PEM not in location.ca:
         yield _problem("ca", "ca_invalid", say("This is not a PEM certificate."))
 
 

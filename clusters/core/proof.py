@@ -9,8 +9,8 @@ from clusters.core.text import Text, say
 
 
 def build_verification(
-    taken: Manifest,
-    told: Mapping[str, int],
+    manifest: Manifest,
+    restored: Mapping[str, int],
     *,
     at: str,
     seconds: int,
@@ -19,32 +19,36 @@ def build_verification(
 ) -> dict[str, Any]:
     """What is written beside the snapshot.
 
-    `told` is what the member held that was started on it (drivers.base.Restored).
+    `restored` is what the member held that was started on it (drivers.base.Restored).
     `same`: its hash is that of the live members; None where nothing can be compared,
     since another compaction gives another hash.
     """
-    can_compare = told["compact_revision"] == taken.compact_revision and taken.hash_kv
-    same = told["hash_kv"] == taken.hash_kv if can_compare else None
-    is_whole = told["revision"] >= taken.revision and told["keys"] == taken.keys
+    can_compare = (
+        restored["compact_revision"] == manifest.compact_revision and manifest.hash_kv
+    )
+    same = restored["hash_kv"] == manifest.hash_kv if can_compare else None
+    is_complete = (
+        restored["revision"] >= manifest.revision and restored["keys"] == manifest.keys
+    )
     return {
         "at": at,
         "seconds": seconds,
-        "revision": told["revision"],
-        "keys": told["keys"],
+        "revision": restored["revision"],
+        "keys": restored["keys"],
         "same": same,
-        "sound": is_whole and same is not False,
+        "sound": is_complete and same is not False,
         "etcd_version": version,
         "operation": operation,
     }
 
 
-def verification_outcome(taken: Manifest) -> Outcome:
+def verification_outcome(manifest: Manifest) -> Outcome:
     """How a trial ended, by what it has left beside the snapshot."""
-    if taken.is_verified:
-        return Done(message=describe_verification(taken))
+    if manifest.is_verified:
+        return Done(message=describe_verification(manifest))
     return Failed(
         code="snapshot_differs",
-        why=_difference(taken),
+        why=_difference(manifest),
         advice=say(
             "Do not restore this snapshot. Take a new one, and compare the members' "
             "data."
@@ -52,24 +56,24 @@ def verification_outcome(taken: Manifest) -> Outcome:
     )
 
 
-def _difference(taken: Manifest) -> Text:
-    if taken.proof["keys"] == taken.keys:
+def _difference(manifest: Manifest) -> Text:
+    if manifest.proof["keys"] == manifest.keys:
         return say("The snapshot's values differ from the cluster's at that time.")
     return say(
         "The snapshot has {held} keys, but the cluster had {keys} (revision "
         "{revision}).",
-        held=taken.proof["keys"],
-        keys=taken.keys,
-        revision=taken.revision,
+        held=manifest.proof["keys"],
+        keys=manifest.keys,
+        revision=manifest.revision,
     )
 
 
-def describe_verification(taken: Manifest) -> Text:
+def describe_verification(manifest: Manifest) -> Text:
     """What was compared, so that nobody takes it for more."""
-    if not taken.proof:
+    if not manifest.proof:
         return say("not verified yet")
-    if not taken.is_verified:
+    if not manifest.is_verified:
         return say("verification failed: the data differs from the cluster's")
-    if taken.proof["same"]:
+    if manifest.proof["same"]:
         return say("verified: keys and values match the members'")
     return say("verified: the key count matches")

@@ -77,7 +77,7 @@ MINOR_RELEASES: dict[tuple[int, int], MinorRelease] = {
     (3, 7): MinorRelease(newest=Version(3, 7, 4), security_floor=Version(3, 7, 1)),
 }
 
-NEWEST = max(line.newest for line in MINOR_RELEASES.values())
+NEWEST = max(minor_release.newest for minor_release in MINOR_RELEASES.values())
 
 ADVISORIES: tuple[Advisory, ...] = (
     Advisory(
@@ -135,8 +135,12 @@ def known_version(text: str) -> Version | None:
 
 def newest_known(version: Version) -> Version | None:
     """The newest release of the same line that this panel knows, when it is older."""
-    line = MINOR_RELEASES.get(version.major_minor)
-    return line.newest if line and line.newest < version else None
+    minor_release = MINOR_RELEASES.get(version.major_minor)
+    return (
+        minor_release.newest
+        if minor_release and minor_release.newest < version
+        else None
+    )
 
 
 def get_advisories(version: Version) -> tuple[Advisory, ...]:
@@ -147,10 +151,10 @@ def get_advisories(version: Version) -> tuple[Advisory, ...]:
 
 
 def _support_advisories(version: Version) -> tuple[Advisory, ...]:
-    line = MINOR_RELEASES.get(version.major_minor)
-    if line is None:
+    minor_release = MINOR_RELEASES.get(version.major_minor)
+    if minor_release is None:
         return ()
-    if line.end_of_life:
+    if minor_release.end_of_life:
         return (
             Advisory(
                 code="release_end_of_life",
@@ -160,12 +164,12 @@ def _support_advisories(version: Version) -> tuple[Advisory, ...]:
                     "etcd {line} has received no fixes since {day}. Choose a newer "
                     "minor version.",
                     line=f"{version.major}.{version.minor}",
-                    day=line.end_of_life,
+                    day=minor_release.end_of_life,
                 ),
                 source="https://etcd.io/blog/2026/june-patch-release/",
             ),
         )
-    if line.security_floor and version < line.security_floor:
+    if minor_release.security_floor and version < minor_release.security_floor:
         return (
             Advisory(
                 code="release_below_security_floor",
@@ -174,7 +178,7 @@ def _support_advisories(version: Version) -> tuple[Advisory, ...]:
                 text=say(
                     "etcd {version} lacks security fixes. Use {floor} or newer.",
                     version=str(version),
-                    floor=str(line.security_floor),
+                    floor=str(minor_release.security_floor),
                 ),
                 source="https://etcd.io/blog/2026/july-23-patch-release/",
             ),

@@ -52,11 +52,11 @@ class Relocation:
         """The hosts that a person can name."""
         return tuple(
             name
-            for name, offer in sorted(self.candidates.items())
-            if offer.kind == self.spec.host_kind
+            for name, candidate in sorted(self.candidates.items())
+            if candidate.kind == self.spec.host_kind
             and name not in self.unreachable
-            and offer.facts is not None
-            and offer.facts.usable
+            and candidate.facts is not None
+            and candidate.facts.usable
         )
 
     @property
@@ -71,79 +71,81 @@ class Relocation:
         return self.usable
 
 
-def relocate_members(asked: Relocation) -> ClusterSpec:
+def relocate_members(relocation: Relocation) -> ClusterSpec:
     """The definition with each member where it is to run.
 
     They go to the hosts that were named in turn; without any, to those with the fewest
     members of the cluster. A member keeps its ports where nobody else has them: clients
     find it sooner, and an old one that comes back on the same machine cannot take them.
     """
-    spec, offers = asked.spec, dict(asked.candidates)
-    load = Counter(m.host for m in spec.peers if m.host in asked.remaining_hosts)
-    for number, member in enumerate(asked.moving_members):
-        host = _choose_host(asked, number, load)
+    spec, candidates = relocation.spec, dict(relocation.candidates)
+    load = Counter(m.host for m in spec.peers if m.host in relocation.remaining_hosts)
+    for number, member in enumerate(relocation.moving_members):
+        host = _choose_host(relocation, number, load)
         load[host] += 1
-        moved = _move_member(spec, member, host, offers)
+        moved = _move_member(spec, member, host, candidates)
         spec = with_member(spec, moved)
         pair = moved.client_port, moved.peer_port
-        leased = {**offers[host].leased, **dict.fromkeys(pair, spec.name)}
-        offers[host] = replace(offers[host], leased=leased)
+        leased = {**candidates[host].leased, **dict.fromkeys(pair, spec.name)}
+        candidates[host] = replace(candidates[host], leased=leased)
     return replace(
-        spec, bind_address=relocated_bind_address(asked, spec) or spec.bind_address
+        spec, bind_address=relocated_bind_address(relocation, spec) or spec.bind_address
     )
 
 
-def relocated_bind_address(asked: Relocation, then: ClusterSpec) -> str | None:
-    """The address at which the members are published `then`: one of the machine that
+def relocated_bind_address(relocation: Relocation, target: ClusterSpec) -> str | None:
+    """The address at which the members are published `target`: one of the machine that
     they run on. None when they would need several."""
-    now = {asked.machines.get(host, "") for host in then.hosts}
-    before = {asked.machines.get(host, "") for host in asked.spec.hosts}
+    now = {relocation.machines.get(host, "") for host in target.hosts}
+    before = {relocation.machines.get(host, "") for host in relocation.spec.hosts}
     if now == before:
-        return asked.spec.bind_address
+        return relocation.spec.bind_address
     if len(now) > 1:
         return None
     known = {LOOPBACK, ANY_ADDRESS} if now == {""} else ()
-    bound = asked.spec.bind_address
+    bound = relocation.spec.bind_address
     return bound if bound in known else now.pop() or LOOPBACK
 
 
-def _choose_host(asked: Relocation, number: int, load: Counter[str]) -> str:
-    if asked.hosts:
-        return asked.hosts[number % len(asked.hosts)]
-    if asked.shares_bridge and load:
+def _choose_host(relocation: Relocation, number: int, load: Counter[str]) -> str:
+    if relocation.hosts:
+        return relocation.hosts[number % len(relocation.hosts)]
+    if relocation.shares_bridge and load:
         return next(iter(load))
 
     def rank(host: str) -> tuple[int, bool, str]:
         """One that has etcd already needs no pull."""
-        facts = asked.candidates[host].facts
+        facts = relocation.candidates[host].facts
         return load[host], not (facts and facts.versions), host
 
-    return min(asked.eligible_hosts, key=rank)
+    return min(relocation.eligible_hosts, key=rank)
 
 
 def _move_member(
     spec: ClusterSpec,
     member: MemberSpec,
     host: str,
-    offers: Mapping[str, HostCandidate],
+    candidates: Mapping[str, HostCandidate],
 ) -> MemberSpec:
-    found = allocate_members(spec, 1, offers, hosts=(host,), name=member.name)[0]
+    found = allocate_members(spec, 1, candidates, hosts=(host,), name=member.name)[0]
     moved = replace(
         member,
         host=host,
         # An address of the cluster's own network is free on another engine.
         address=member.address if spec.owns_network else found.address,
     )
-    if _ports_are_free(spec, member, offers[host]):
+    if _ports_are_free(spec, member, candidates[host]):
         return moved
     return replace(moved, client_port=found.client_port, peer_port=found.peer_port)
 
 
 def _ports_are_free(
-    spec: ClusterSpec, member: MemberSpec, offer: HostCandidate
+    spec: ClusterSpec, member: MemberSpec, candidate: HostCandidate
 ) -> bool:
     """Whether nobody else was lent the ports of a member on the machine of a host."""
-    others = {port for port, who in offer.leased.items() if who != spec.name}
+    others = {
+        port for port, cluster in candidate.leased.items() if cluster != spec.name
+    }
     for other in spec.members:
         if other.name != member.name:
             others |= {other.client_port, other.peer_port}

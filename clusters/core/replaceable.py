@@ -66,15 +66,15 @@ def _no_quorum_message(others: Collection[MemberSpec], down: Collection[str]) ->
         voters=len(others),
         needed=quorum(len(others)),
     )
-    left = [other for other in others if other.name not in down]
-    if not left:
-        then = say("Start the other members first, or recover the cluster.")
-        return say("{first} {then}", first=count, then=then)
-    then = say(
+    serving = [other for other in others if other.name not in down]
+    if not serving:
+        advice = say("Start the other members first, or recover the cluster.")
+        return say("{first} {then}", first=count, then=advice)
+    advice = say(
         "Start {names} first. If that is impossible, recover the cluster.",
         names=", ".join(down),
     )
-    return say("{first} {then}", first=count, then=then)
+    return say("{first} {then}", first=count, then=advice)
 
 
 def can_add_while_member_down(version: str) -> bool:

@@ -83,10 +83,10 @@ class ClusterRequest:
 
     def as_json(self) -> dict[str, Any]:
         """Without what came later it is what it was before, and has the same hash."""
-        whole = asdict(self)
+        values = asdict(self)
         if not self.preferred_ports:
-            del whole["preferred_ports"]
-        later = (
+            del values["preferred_ports"]
+        optional = (
             "member_aliases",
             "memory",
             "cpus",
@@ -94,7 +94,7 @@ class ClusterRequest:
             "snapshot",
             "raise_revision",
         )
-        return {k: value for k, value in whole.items() if value or k not in later}
+        return {k: value for k, value in values.items() if value or k not in optional}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:

@@ -72,10 +72,10 @@ def _table(*rows: RequestField) -> dict[str, RequestField]:
 
 
 def with_field_defaults(
-    rows: Mapping[str, RequestField], answers: Mapping[str, Any]
+    rows: Mapping[str, RequestField], values: Mapping[str, Any]
 ) -> dict[str, Any]:
     """The answers, with what counts where nothing was said."""
-    return {name: answers.get(name) or row.default for name, row in rows.items()}
+    return {name: values.get(name) or row.default for name, row in rows.items()}
 
 
 _BIND_ADDRESS = RequestField(

@@ -87,9 +87,12 @@ def raised_quota(options: Options, snapshot_size: int) -> int | None:
     return max(1 << (snapshot_size * 5 // 4).bit_length(), OPTIONS[QUOTA].low)
 
 
-def snapshot_problems(request: ClusterRequest, taken: Manifest) -> Iterator[Problem]:
+def snapshot_problems(request: ClusterRequest, manifest: Manifest) -> Iterator[Problem]:
     """Why the requested cluster could not read the snapshot, or not write after it."""
-    wanted, written = known_version(request.version), Version.parse(taken.etcd_version)
+    wanted, written = (
+        known_version(request.version),
+        Version.parse(manifest.etcd_version),
+    )
     if wanted and written and wanted.major_minor < written.major_minor:
         text = say(
             "etcd {version} cannot read a snapshot of etcd {line}. Choose {line} or "
@@ -98,12 +101,12 @@ def snapshot_problems(request: ClusterRequest, taken: Manifest) -> Iterator[Prob
             line=".".join(map(str, written.major_minor)),
         )
         yield Problem(field="version", code="snapshot_newer", text=text)
-    if quota := raised_quota(request.options, taken.size):
+    if quota := raised_quota(request.options, manifest.size):
         text = say(
             "The snapshot has {size} {unit}, which fills the quota: etcd would refuse "
             "all writes. Set the option quota_backend_bytes, for example to {quota}.",
-            size=format_in_unit(taken.size, taken.size),
-            unit=get_unit_name(taken.size),
+            size=format_in_unit(manifest.size, manifest.size),
+            unit=get_unit_name(manifest.size),
             quota=str(quota),
         )
         yield Problem(field=f"options.{QUOTA}", code="quota_below_data", text=text)

@@ -44,21 +44,21 @@ _MINOR_VERSION = re.compile(r"[vV]?(\d{1,3})\.(\d{1,3})(?!\d)", re.ASCII)
 
 def request_problems(
     request: ClusterRequest,
-    offers: Mapping[str, HostCandidate],
-    places: DiscoveryResources = NO_DISCOVERY_RESOURCES,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources = NO_DISCOVERY_RESOURCES,
 ) -> Iterator[Problem]:
     """Everything wrong with a request, each problem at its field."""
-    request = with_full_version(with_default_host(request, offers), offers)
+    request = with_full_version(with_default_host(request, candidates), candidates)
     yield from _name_problems(request)
     yield from _size_problems(request)
     yield from _member_name_problems(request)
-    yield from alias_problems(request, offers)
-    yield from _bootstrap_problems(request, offers, places)
+    yield from alias_problems(request, candidates)
+    yield from _bootstrap_problems(request, candidates, resources)
     yield from _token_problems(request)
     yield from version_problems(request.version)
     yield from image_problems(request.image, request.version)
-    yield from placement_problems(request, offers)
-    yield from request_setting_problems(request, offers)
+    yield from placement_problems(request, candidates)
+    yield from request_setting_problems(request, candidates)
     yield from option_problems(request.options, Version.parse(request.version))
 
 
@@ -146,15 +146,15 @@ def _member_name_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 def _bootstrap_problems(
     request: ClusterRequest,
-    offers: Mapping[str, HostCandidate],
-    places: DiscoveryResources,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources,
 ) -> Iterator[Problem]:
     modes = [mode.value for mode in BootstrapMode]
     if request.bootstrap not in modes:
         text = say("Choose one of: {names}.", names=", ".join(modes))
         yield _problem("bootstrap", "bootstrap_unknown", text)
         return
-    yield from discovery_problems(request, offers, places)
+    yield from discovery_problems(request, candidates, resources)
 
 
 def _token_problems(request: ClusterRequest) -> Iterator[Problem]:
@@ -191,7 +191,7 @@ def _unsupported_version_message(version: Version) -> Text:
         "etcd {version} is not a supported version. Newest patch of each minor "
         "version: {newest}.",
         version=str(version),
-        newest=", ".join(str(line.newest) for line in MINOR_RELEASES.values()),
+        newest=", ".join(str(minor.newest) for minor in MINOR_RELEASES.values()),
     )
 
 
@@ -199,10 +199,10 @@ def invalid_version_message(written: str) -> Text:
     """What to write instead of something that names no release."""
     shown = written.strip()[:40]
     found = _MINOR_VERSION.match(shown)
-    line = MINOR_RELEASES.get((int(found[1]), int(found[2]))) if found else None
+    minor = MINOR_RELEASES.get((int(found[1]), int(found[2]))) if found else None
     return say(
         "“{version}” is not a full version number. Use the form {example}, or leave "
         "it empty for the newest.",
         version=shown,
-        example=str(line.newest if line else NEWEST),
+        example=str(minor.newest if minor else NEWEST),
     )

@@ -5,9 +5,9 @@ _MIB, _GIB = 1024**2, 1024**3
 DISK_NEEDED = 512 * _MIB
 
 
-def format_in_unit(count: int, unit_of: int) -> str:
-    """A count of bytes with one decimal at most, in the unit that suits `unit_of`."""
-    return f"{count / _unit_bytes(unit_of):.1f}".removesuffix(".0")
+def format_in_unit(count: int, reference: int) -> str:
+    """A count of bytes with one decimal at most, in the unit that suits `reference`."""
+    return f"{count / _unit_bytes(reference):.1f}".removesuffix(".0")
 
 
 def get_unit_name(count: int) -> str:

@@ -18,18 +18,18 @@ def choose_snapshot_source(
     """
 
     def rank(member: MemberSpec) -> tuple[bool, bool, bool, int, int]:
-        said = reports[member.name]
+        report = reports[member.name]
         return (
             member.name not in failed,
-            said.serves,
-            said.leader_id != said.member_id,
-            said.raft_term,
-            said.raft_index,
+            report.serves,
+            report.leader_id != report.member_id,
+            report.raft_term,
+            report.raft_index,
         )
 
-    there = [
+    reachable = [
         member
         for member in spec.voters
         if member.name in reports and reports[member.name].reachable
     ]
-    return max(there, key=rank, default=None)
+    return max(reachable, key=rank, default=None)

@@ -133,7 +133,7 @@ class Manifest:
             for one in fields(cls)
             if stored.get(one.name) is not None
         }
-        if not all(is_sound(known.get(name)) for name, is_sound in _VALIDATORS.items()):
+        if not all(is_valid(known.get(name)) for name, is_valid in _VALIDATORS.items()):
             raise ValueError("no manifest of a snapshot")
         known["reason"] = SnapshotReason.parse(known.get("reason"))
         try:
@@ -147,10 +147,10 @@ def snapshot_file_path(key: str) -> str:
     return f"{FOLDER}/{key}.db"
 
 
-def _is_valid_verification(said: Mapping[str, Any]) -> bool:
-    return not said or (
-        _TIME.fullmatch(str(said.get("at"))) is not None
-        and all(_is_count(said.get(name)) for name in ("revision", "keys", "seconds"))
+def _is_valid_verification(record: Mapping[str, Any]) -> bool:
+    return not record or (
+        _TIME.fullmatch(str(record.get("at"))) is not None
+        and all(_is_count(record.get(name)) for name in ("revision", "keys", "seconds"))
     )
 
 
@@ -190,14 +190,14 @@ def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
         "hosts": list(spec.hosts),
         "options": dict(spec.options),
     }
-    set_ones = {name: getattr(spec, name) for name in SETTINGS}
-    body |= {name: value for name, value in set_ones.items() if value}
+    settings = {name: getattr(spec, name) for name in SETTINGS}
+    body |= {name: value for name, value in settings.items() if value}
     if spec.bind_address != LOOPBACK:
         body["bind_address"] = spec.bind_address
     return body
 
 
-def reason_label(taken: Manifest) -> Text:
+def reason_label(manifest: Manifest) -> Text:
     labels = {
         SnapshotReason.MANUAL: say("manual"),
         SnapshotReason.SCHEDULED: say("scheduled"),
@@ -206,60 +206,66 @@ def reason_label(taken: Manifest) -> Text:
         SnapshotReason.RECOVERY: say("for a recovery"),
         SnapshotReason.BEFORE_DELETE: say("before deletion"),
     }
-    return labels[taken.reason]
+    return labels[manifest.reason]
 
 
-def describe_snapshot(taken: Manifest) -> Text:
+def describe_snapshot(manifest: Manifest) -> Text:
     """How much it holds, and how sure that is."""
-    what = say(
+    contents = say(
         "{keys} keys, revision {revision}",
-        keys=f"{taken.keys:,}",
-        revision=taken.revision,
+        keys=f"{manifest.keys:,}",
+        revision=manifest.revision,
     )
-    return say("{what}, {how}", what=what, how=describe_agreement(taken))
+    return say("{what}, {how}", what=contents, how=describe_agreement(manifest))
 
 
-def describe_agreement(taken: Manifest) -> Text:
+def describe_agreement(manifest: Manifest) -> Text:
     """Whether the members held the same, or who did not."""
-    if taken.uploaded or not taken.has_quorum:
-        return _not_compared(taken)
-    others = _names(taken, DataComparison.OTHER)
+    if manifest.uploaded or not manifest.has_quorum:
+        return _not_compared(manifest)
+    others = _names(manifest, DataComparison.OTHER)
     if others:
         return say("{names} had different data", names=others)
-    if len(taken.members) == 1 or _names(taken, DataComparison.UNKNOWN):
-        stopped = say("from {name}, after writes had stopped", name=taken.member)
-        return say("from the only member") if len(taken.members) == 1 else stopped
-    same = sum(copy == DataComparison.SAME for copy in taken.members.values())
-    if same == len(taken.members):
+    if len(manifest.members) == 1 or _names(manifest, DataComparison.UNKNOWN):
+        stopped = say("from {name}, after writes had stopped", name=manifest.member)
+        return say("from the only member") if len(manifest.members) == 1 else stopped
+    same = sum(
+        comparison == DataComparison.SAME for comparison in manifest.members.values()
+    )
+    if same == len(manifest.members):
         return say("identical on all {count} members", count=same)
     return say(
         "identical on {same} of {count} members ({names} did not answer)",
         same=same,
-        count=len(taken.members),
-        names=_names(taken, DataComparison.SILENT),
+        count=len(manifest.members),
+        names=_names(manifest, DataComparison.SILENT),
     )
 
 
-def _not_compared(taken: Manifest) -> Text:
-    if not taken.uploaded:
+def _not_compared(manifest: Manifest) -> Text:
+    if not manifest.uploaded:
         return say("without a quorum: the newest writes may be missing")
-    if not taken.has_quorum:
+    if not manifest.has_quorum:
         return say(
             "uploaded from a member's database: the newest writes may be missing"
         )
     return say("uploaded")
 
 
-def get_divergent_members(taken: Manifest) -> tuple[str, ...]:
+def get_divergent_members(manifest: Manifest) -> tuple[str, ...]:
     """Who held other data than most; with two of them, nobody can tell."""
     others = tuple(
-        n for n, held in taken.members.items() if held == DataComparison.OTHER
+        n for n, result in manifest.members.items() if result == DataComparison.OTHER
     )
-    same = [n for n, held in taken.members.items() if held == DataComparison.SAME]
+    same = [
+        n for n, result in manifest.members.items() if result == DataComparison.SAME
+    ]
     if len(others) < len(same):
         return others
     return tuple(same) if len(same) < len(others) else ()
 
 
-def _names(taken: Manifest, copy: DataComparison) -> str:
-    return ", ".join(name for name, held in taken.members.items() if held == copy)
+def _names(manifest: Manifest, comparison: DataComparison) -> str:
+    return ", ".join(
+        name for name, result in manifest.members.items() if result == comparison
+    )

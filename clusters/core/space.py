@@ -56,9 +56,9 @@ class SpaceUsage:
     quota: int | None
 
 
-def get_quota(spec: ClusterSpec, said: MemberReport) -> float:
+def get_quota(spec: ClusterSpec, report: MemberReport) -> float:
     """The quota that the member reports, which may differ from the definition."""
-    quota = said.quota or int(spec.options.get("quota_backend_bytes", 0))
+    quota = report.quota or int(spec.options.get("quota_backend_bytes", 0))
     return float("inf") if quota < 0 else quota or DEFAULT_QUOTA
 
 
@@ -68,7 +68,7 @@ def find_fullest_member(
     """The member that will be the first to stop all writes."""
     return max(
         serving.values(),
-        key=lambda said: said.db_size / get_quota(spec, said),
+        key=lambda report: report.db_size / get_quota(spec, report),
         default=None,
     )
 
@@ -77,15 +77,15 @@ def get_space_usage(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> SpaceUsage | None:
     """None while nobody serves."""
-    said = find_fullest_member(
+    report = find_fullest_member(
         spec, {n: said for n, said in reports.items() if said.serves}
     )
-    if said is None:
+    if report is None:
         return None
-    quota = get_quota(spec, said)
+    quota = get_quota(spec, report)
     return SpaceUsage(
-        size=said.db_size,
-        in_use=said.db_size_in_use,
+        size=report.db_size,
+        in_use=report.db_size_in_use,
         quota=None if quota == float("inf") else int(quota),
     )
 

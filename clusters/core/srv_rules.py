@@ -21,17 +21,19 @@ ANY_SUBNET = "0.0.0.0/0"
 def srv_problems(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
-    asked = request.discovery
-    if not asked.domain:
+    discovery = request.discovery
+    if not discovery.domain:
         text = say("Enter the domain of the SRV records, such as etcd.example.com.")
         yield Problem(field="discovery.domain", code="domain_missing", text=text)
-    elif wrong := domain_problem(asked.domain):
-        yield Problem(field="discovery.domain", code="domain_invalid", text=wrong)
-    if asked.service_name and (wrong := service_name_problem(asked.service_name)):
+    elif error := domain_problem(discovery.domain):
+        yield Problem(field="discovery.domain", code="domain_invalid", text=error)
+    if discovery.service_name and (
+        error := service_name_problem(discovery.service_name)
+    ):
         yield Problem(
-            field="discovery.service_name", code="service_name_invalid", text=wrong
+            field="discovery.service_name", code="service_name_invalid", text=error
         )
-    if asked.dns and asked.dns not in {kind.value for kind in DnsKind}:
+    if discovery.dns and discovery.dns not in {kind.value for kind in DnsKind}:
         names = ", ".join(kind.value for kind in DnsKind)
         text = say("Choose one of: {names}.", names=names)
         yield Problem(field="discovery.dns", code="dns_unknown", text=text)
@@ -46,9 +48,9 @@ def _name_server_problems(
 ) -> Iterator[Problem]:
     servers = request.discovery.name_servers
     for server in servers:
-        if wrong := name_server_problem(server):
+        if error := name_server_problem(server):
             yield Problem(
-                field="discovery.name_servers", code="name_server_invalid", text=wrong
+                field="discovery.name_servers", code="name_server_invalid", text=error
             )
     if servers and not chosen[0].capabilities.networks:
         text = say(
@@ -81,10 +83,10 @@ def _managed_problems(
 def _address_problems(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
-    asked = request.discovery
+    discovery = request.discovery
     if not chosen[0].capabilities.networks:
         for name in ("subnet", "addresses"):
-            if getattr(asked, name):
+            if getattr(discovery, name):
                 text = say("Processes use the bind address. Leave this empty.")
                 yield Problem(
                     field=f"discovery.{name}", code="addresses_on_processes", text=text
@@ -95,22 +97,22 @@ def _address_problems(
 
 def _container_problems(request: ClusterRequest) -> Iterator[Problem]:
     """Containers have lasting addresses, which the zone names."""
-    asked = request.discovery
-    if request.network and not asked.addresses:
+    discovery = request.discovery
+    if request.network and not discovery.addresses:
         text = say(
             "On an existing network, enter an address for each member, because the "
             "zone needs them too."
         )
         yield Problem(field="discovery.addresses", code="addresses_missing", text=text)
     count = request.size + request.extra_members
-    if asked.subnet and (wrong := subnet_problem(asked.subnet, count)):
-        yield Problem(field="discovery.subnet", code="subnet_invalid", text=wrong)
-    elif asked.addresses and not asked.subnet and not request.network:
+    if discovery.subnet and (error := subnet_problem(discovery.subnet, count)):
+        yield Problem(field="discovery.subnet", code="subnet_invalid", text=error)
+    elif discovery.addresses and not discovery.subnet and not request.network:
         text = say("Enter the subnet of these addresses, such as 10.213.7.0/24.")
         yield Problem(field="discovery.subnet", code="subnet_missing", text=text)
-    elif asked.addresses:
-        within = asked.subnet or ANY_SUBNET
-        for wrong in address_problems(within, asked.addresses, count):
+    elif discovery.addresses:
+        within = discovery.subnet or ANY_SUBNET
+        for error in address_problems(within, discovery.addresses, count):
             yield Problem(
-                field="discovery.addresses", code="addresses_invalid", text=wrong
+                field="discovery.addresses", code="addresses_invalid", text=error
             )

@@ -32,8 +32,8 @@ def external_store_problems(request: StoreRequest) -> Iterator[Problem]:
         yield _problem("member_url", "store_address_missing", text)
     for field in ("member_url", "panel_url"):
         url = getattr(request, field)
-        if wrong := _address_problem(request, url):
-            yield _problem(field, "store_address_invalid", wrong)
+        if error := _address_problem(request, url):
+            yield _problem(field, "store_address_invalid", error)
     access = request.access
     if request.protocol == StoreProtocol.V2 and any(
         (access.user, access.password, access.ca, access.cert, access.key)
@@ -56,8 +56,8 @@ def _address_problem(request: StoreRequest, url: str) -> Text | None:
         return None
     several = request.protocol == StoreProtocol.V3
     for part in url.split(",") if several else [url]:
-        if wrong := url_problem(part):
-            return wrong
+        if error := url_problem(part):
+            return error
     return None
 
 

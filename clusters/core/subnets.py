@@ -30,7 +30,7 @@ def free_subnet(taken: Iterable[str], seed: str) -> str | None:
     was; different seeds begin at different places, so that two rarely meet.
     """
     used = [network for text in taken if (network := _parse_network(text))]
-    candidates = [net for wide in _RANGES for net in wide.subnets(new_prefix=_PREFIX)]
+    candidates = [net for block in _RANGES for net in block.subnets(new_prefix=_PREFIX)]
     count = len(candidates) // len(_RANGES)
     start = int.from_bytes(hashlib.sha256(seed.encode()).digest()[:4], "big") % count
     first, rest = candidates[:count], candidates[count:]
@@ -44,7 +44,7 @@ def is_auto_subnet(subnet: str) -> bool:
     """Whether `free_subnet` may have chosen it, so that another would do as well."""
     network = _parse_network(subnet)
     fits = network is not None and network.prefixlen == _PREFIX
-    return fits and any(network.subnet_of(wide) for wide in _RANGES if network)
+    return fits and any(network.subnet_of(block) for block in _RANGES if network)
 
 
 def allocate_addresses(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
@@ -58,7 +58,7 @@ def allocate_addresses(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
 def subnet_problem(written: str, count: int) -> Text | None:
     """Why so many members cannot live in this subnet."""
     network = _parse_network(written)
-    if network is None or not any(network.subnet_of(wide) for wide in _PRIVATE):
+    if network is None or not any(network.subnet_of(block) for block in _PRIVATE):
         return say(
             "“{subnet}” is not a private IPv4 subnet. Example: 10.213.7.0/24.",
             subnet=written[:40],
@@ -69,13 +69,13 @@ def subnet_problem(written: str, count: int) -> Text | None:
             subnet=written[:40],
             network=str(network),
         )
-    room = max(network.num_addresses - 1 - _FIRST_MEMBER_OF_SMALL, 0)
-    if room < count:
+    capacity = max(network.num_addresses - 1 - _FIRST_MEMBER_OF_SMALL, 0)
+    if capacity < count:
         return say(
             "{subnet} has room for {room} members besides its gateway and the name "
             "server, but {count} are requested.",
             subnet=written,
-            room=room,
+            room=capacity,
             count=count,
         )
     return None
@@ -92,11 +92,11 @@ def address_problems(
             given=len(addresses),
             count=count,
         )
-    for place, written in enumerate(addresses):
+    for index, written in enumerate(addresses):
         reason = _address_problem(network, written)
         if reason:
             yield reason
-        elif written in addresses[:place]:
+        elif written in addresses[:index]:
             yield say("Two members have the address {address}.", address=written)
 
 

@@ -54,7 +54,7 @@ def say_count(count: int, one: str, many: str, /, **params: Value) -> Text:
     return Text(one if count == 1 else many, {"count": count, **params})
 
 
-def quote(words: str, limit: int = 400) -> Text:
+def quote(raw: str, limit: int = 400) -> Text:
     """Wrap words that came from outside: shown as they are, but for the best known."""
-    clean = "".join(c if c.isprintable() else " " for c in words)
+    clean = "".join(c if c.isprintable() else " " for c in raw)
     return Text("{words}", {"words": clean[:limit]})

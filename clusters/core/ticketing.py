@@ -35,34 +35,36 @@ from clusters.core.text import say
 
 
 def build_discovery_config(
-    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    resources: DiscoveryResources,
 ) -> DiscoveryConfig:
     """The ticket of a request whose problems are none."""
     match BootstrapMode(request.bootstrap):
         case BootstrapMode.STATIC:
             return NO_DISCOVERY_CONFIG
         case BootstrapMode.DISCOVERY_V2:
-            return _v2_config(request, chosen, places)
+            return _v2_config(request, chosen, resources)
         case BootstrapMode.DISCOVERY_PUBLIC:
             url = request.discovery.url
-            asked = request.discovery.service or origin_of(url)
-            service = asked or places.public_service
+            requested = request.discovery.service or origin_of(url)
+            service = requested or resources.public_service
             return DiscoveryConfig(
                 service=service.rstrip("/"), url=url, is_own=bool(url)
             )
         case BootstrapMode.DISCOVERY_V3:
-            return _v3_config(request, chosen, places)
+            return _v3_config(request, chosen, resources)
         case BootstrapMode.DNS_SRV:
-            return _srv_config(request, chosen, places)
+            return _srv_config(request, chosen, resources)
 
 
 def with_token(
-    ticket: DiscoveryConfig, mode: BootstrapMode, token: str
+    config: DiscoveryConfig, mode: BootstrapMode, token: str
 ) -> DiscoveryConfig:
     """The ticket with a token of this attempt."""
     if mode == BootstrapMode.DISCOVERY_V3:
-        return replace(ticket, token=token)
-    return replace(ticket, url=v2_url(ticket.endpoints[0], token))
+        return replace(config, token=token)
+    return replace(config, url=v2_url(config.endpoints[0], token))
 
 
 def v2_url(endpoint: str, token: str) -> str:
@@ -77,7 +79,7 @@ def discovery_url_path(url: str) -> str:
 
 
 def select_store(
-    request: ClusterRequest, protocol: StoreProtocol, places: DiscoveryResources
+    request: ClusterRequest, protocol: StoreProtocol, resources: DiscoveryResources
 ) -> StoreCandidate | None:
     """The store a request names, or the only sensible one when it names none.
 
@@ -85,16 +87,16 @@ def select_store(
     """
     named = request.discovery.store
     if named:
-        return places.stores.get(named)
-    fitting = [s for s in places.stores.values() if s.protocol == protocol]
+        return resources.stores.get(named)
+    fitting = [s for s in resources.stores.values() if s.protocol == protocol]
     fitting.sort(key=lambda s: (s.host not in request.hosts, not s.is_ready, s.name))
     return next(iter(fitting), None)
 
 
-def find_store_by_url(url: str, places: DiscoveryResources) -> StoreCandidate | None:
+def find_store_by_url(url: str, resources: DiscoveryResources) -> StoreCandidate | None:
     """The store of this panel that answers at a URL, by whichever of its addresses."""
     origin = origin_of(url)
-    return next((s for s in places.stores.values() if origin in _origins(s)), None)
+    return next((s for s in resources.stores.values() if origin in _origins(s)), None)
 
 
 def store_url_for_members(
@@ -113,8 +115,8 @@ def store_url_for_members(
 def _external_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
     """A store that is there already; in a container 127.0.0.1 is the container."""
     read = [parse_url(url) for url in store.member_url.split(",")]
-    near = any(address and is_loopback(address.host) for address in read)
-    return "" if near and not chosen[0].capabilities.local else store.member_url
+    is_local = any(address and is_loopback(address.host) for address in read)
+    return "" if is_local and not chosen[0].capabilities.local else store.member_url
 
 
 def shares_network(store: StoreCandidate, request: ClusterRequest) -> bool:
@@ -129,8 +131,8 @@ def attach_host(
     """The host on which a store's container must join the members' network."""
     if store is None or not store.is_on_network:
         return ""
-    is_beside = any(offer.name == store.host for offer in chosen)
-    return "" if not is_beside or shares_network(store, request) else store.host
+    is_same_host = any(candidate.name == store.host for candidate in chosen)
+    return "" if not is_same_host or shares_network(store, request) else store.host
 
 
 def _published_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
@@ -153,18 +155,22 @@ def _origins(store: StoreCandidate) -> set[str]:
 
 
 def _v2_config(
-    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    resources: DiscoveryResources,
 ) -> DiscoveryConfig:
-    own = request.discovery.url
+    custom_url = request.discovery.url
     store = (
-        find_store_by_url(own, places)
-        if own
-        else select_store(request, StoreProtocol.V2, places)
+        find_store_by_url(custom_url, resources)
+        if custom_url
+        else select_store(request, StoreProtocol.V2, resources)
     )
     attach_on = attach_host(store, request, chosen)
     name = store.name if store else ""
-    if own:
-        return DiscoveryConfig(store=name, url=own, is_own=True, attach_on=attach_on)
+    if custom_url:
+        return DiscoveryConfig(
+            store=name, url=custom_url, is_own=True, attach_on=attach_on
+        )
     endpoint = store_url_for_members(store, request, chosen) if store else ""
     token = request.discovery.token
     return DiscoveryConfig(
@@ -177,9 +183,11 @@ def _v2_config(
 
 
 def _v3_config(
-    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    resources: DiscoveryResources,
 ) -> DiscoveryConfig:
-    store = select_store(request, StoreProtocol.V3, places)
+    store = select_store(request, StoreProtocol.V3, resources)
     endpoint = store_url_for_members(store, request, chosen) if store else ""
     return DiscoveryConfig(
         store=store.name if store else "",
@@ -192,35 +200,39 @@ def _v3_config(
 
 def dns_kind(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> DnsKind:
     """Who keeps the zone: as asked; else the panel, where it can."""
-    asked = request.discovery
-    if asked.dns:
-        return DnsKind(asked.dns)
+    requested = request.discovery
+    if requested.dns:
+        return DnsKind(requested.dns)
     by_panel = chosen[0].capabilities.networks and not (
-        asked.name_servers or request.network or len(chosen) > 1
+        requested.name_servers or request.network or len(chosen) > 1
     )
     return DnsKind.MANAGED if by_panel else DnsKind.EXTERNAL
 
 
 def _srv_config(
-    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    resources: DiscoveryResources,
 ) -> DiscoveryConfig:
-    asked = request.discovery
+    requested = request.discovery
     kind = dns_kind(request, chosen)
-    subnet = _subnet(request, chosen, places)
+    subnet = _subnet(request, chosen, resources)
     is_managed = kind == DnsKind.MANAGED
     dns_address = allocate_addresses(subnet, 1)[0] if is_managed else ""
     return DiscoveryConfig(
-        domain=normalize_domain(asked.domain),
-        service_name=asked.service_name,
+        domain=normalize_domain(requested.domain),
+        service_name=requested.service_name,
         dns=kind.value,
-        name_servers=(dns_address,) if is_managed else asked.name_servers,
+        name_servers=(dns_address,) if is_managed else requested.name_servers,
         subnet=subnet,
         dns_address=dns_address,
     )
 
 
 def _subnet(
-    request: ClusterRequest, chosen: Sequence[HostCandidate], places: DiscoveryResources
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    resources: DiscoveryResources,
 ) -> str:
     """The subnet of a network that the panel makes; containers need lasting
     addresses in it, for the zone names them."""
@@ -228,7 +240,7 @@ def _subnet(
         return ""
     if request.discovery.subnet:
         return request.discovery.subnet
-    found = free_subnet(places.subnets, request.name)
+    found = free_subnet(resources.subnets, request.name)
     if found is None:
         text = say("No free subnet is left for the cluster's network.")
         problem = Problem(field="discovery.subnet", code="subnets_used_up", text=text)
@@ -237,14 +249,14 @@ def _subnet(
 
 
 def with_fixed_addresses(
-    members: Sequence[MemberSpec], request: ClusterRequest, ticket: DiscoveryConfig
+    members: Sequence[MemberSpec], request: ClusterRequest, config: DiscoveryConfig
 ) -> tuple[MemberSpec, ...]:
     """The members with the addresses that the zone names, where they run in
     containers."""
-    asked = request.discovery.addresses
-    if not asked and not ticket.subnet:
+    requested = request.discovery.addresses
+    if not requested and not config.subnet:
         return tuple(members)
-    found = asked or allocate_addresses(ticket.subnet, len(members))[1]
+    found = requested or allocate_addresses(config.subnet, len(members))[1]
     return tuple(
         replace(member, address=address)
         for member, address in zip(members, found, strict=True)

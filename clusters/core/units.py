@@ -67,8 +67,8 @@ def _preceding_units(spec: ClusterSpec, member: MemberSpec) -> list[str]:
     """Members that start together would each make the network: an old engine lets
     them, and then runs nothing on a name that several have."""
     names = [f"{spec.instance(other)}.service" for other in spec.on(member.host)]
-    mine = names.index(f"{spec.instance(member)}.service")
-    return names[:mine] if spec.owns_network else []
+    position = names.index(f"{spec.instance(member)}.service")
+    return names[:position] if spec.owns_network else []
 
 
 def _install_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
@@ -120,13 +120,13 @@ def _docker_service(
 ) -> tuple[str, ...]:
     """systemd restarts the container. One of the name makes room for it, also one that
     runs: it is left behind when the client was killed that systemd watched."""
-    made = build_standalone_container(spec, member, repository)
+    container = build_standalone_container(spec, member, repository)
     create = network_create_args(spec)
     return (
         *((f"ExecStartPre=-{format_exec_line(_DOCKER, *create)}",) if create else ()),
-        f"ExecStartPre=-{format_exec_line(_DOCKER, 'rm', '--force', made.name)}",
-        f"ExecStart={format_exec_line(_DOCKER, 'run', '--rm', *docker_run_args(made))}",
-        f"ExecStop={format_exec_line(_DOCKER, 'stop', made.name)}",
+        f"ExecStartPre=-{format_exec_line(_DOCKER, 'rm', '--force', container.name)}",
+        f"ExecStart={format_exec_line(_DOCKER, 'run', '--rm', *docker_run_args(container))}",
+        f"ExecStop={format_exec_line(_DOCKER, 'stop', container.name)}",
     )
 
 

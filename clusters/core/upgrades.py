@@ -39,61 +39,65 @@ class UpgradeHop:
     back: Text
 
 
-def find_upgrade_path(now: Version, goal: Version) -> tuple[UpgradeHop, ...]:
+def find_upgrade_path(current: Version, goal: Version) -> tuple[UpgradeHop, ...]:
     """All releases that members run one after the other; empty where no way leads."""
-    if not {now.major_minor, goal.major_minor} <= MINOR_RELEASES.keys():
+    if not {current.major_minor, goal.major_minor} <= MINOR_RELEASES.keys():
         return ()
-    if goal.major_minor == now.major_minor:
-        return (_patch_hop(goal),) if goal != now else ()
+    if goal.major_minor == current.major_minor:
+        return (_patch_hop(goal),) if goal != current else ()
     return (
-        tuple(_upgrade_hops(now, goal))
-        if goal > now
-        else tuple(_downgrade_hops(now, goal))
+        tuple(_upgrade_hops(current, goal))
+        if goal > current
+        else tuple(_downgrade_hops(current, goal))
     )
 
 
-def find_path_to_newest(now: Version) -> tuple[UpgradeHop, ...]:
+def find_path_to_newest(current: Version) -> tuple[UpgradeHop, ...]:
     """That to the newest release that the panel knows."""
-    newest = max(line.newest for line in MINOR_RELEASES.values())
-    return find_upgrade_path(now, newest) if newest > now else ()
+    newest = max(minor.newest for minor in MINOR_RELEASES.values())
+    return find_upgrade_path(current, newest) if newest > current else ()
 
 
-def default_upgrade_target(now: str) -> str:
+def default_upgrade_target(current: str) -> str:
     """The next release on the way to the newest one; the same when there is none."""
-    at = Version.parse(now)
-    stretches = find_path_to_newest(at) if at else ()
-    return stretches[0].version if stretches else now
+    version = Version.parse(current)
+    hops = find_path_to_newest(version) if version else ()
+    return hops[0].version if hops else current
 
 
-def default_downgrade_target(now: str) -> str:
+def default_downgrade_target(current: str) -> str:
     """The newest patch of the minor release below; the same when there is none."""
-    at = Version.parse(now)
-    below = MINOR_RELEASES.get((at.major, at.minor - 1)) if at else None
-    return str(below.newest) if below else now
+    version = Version.parse(current)
+    below = MINOR_RELEASES.get((version.major, version.minor - 1)) if version else None
+    return str(below.newest) if below else current
 
 
-def _upgrade_hops(now: Version, goal: Version) -> Iterator[UpgradeHop]:
-    at = now
-    while at.major_minor != goal.major_minor:
+def _upgrade_hops(current: Version, goal: Version) -> Iterator[UpgradeHop]:
+    version = current
+    while version.major_minor != goal.major_minor:
         newest, following = (
-            MINOR_RELEASES[at.major_minor].newest,
-            (at.major, at.minor + 1),
+            MINOR_RELEASES[version.major_minor].newest,
+            (version.major, version.minor + 1),
         )
-        if at < newest:
+        if version < newest:
             yield _prerequisite_hop(newest, following)
-        at = goal if following == goal.major_minor else MINOR_RELEASES[following].newest
-        yield _minor_hop(at, newest)
+        version = (
+            goal if following == goal.major_minor else MINOR_RELEASES[following].newest
+        )
+        yield _minor_hop(version, newest)
 
 
-def _downgrade_hops(now: Version, goal: Version) -> Iterator[UpgradeHop]:
-    at = now
-    while at.major_minor != goal.major_minor:
-        below = at.major, at.minor - 1
+def _downgrade_hops(current: Version, goal: Version) -> Iterator[UpgradeHop]:
+    version = current
+    while version.major_minor != goal.major_minor:
+        below = version.major, version.minor - 1
         if below < MIN_DOWNGRADE_TARGET or below not in MINOR_RELEASES:
             return
-        at = goal if below == goal.major_minor else MINOR_RELEASES[below].newest
+        version = goal if below == goal.major_minor else MINOR_RELEASES[below].newest
         back = say("By upgrading again.")
-        yield UpgradeHop(version=str(at), reason=_adjacent_minors_message(), back=back)
+        yield UpgradeHop(
+            version=str(version), reason=_adjacent_minors_message(), back=back
+        )
 
 
 def _patch_hop(goal: Version) -> UpgradeHop:
@@ -103,11 +107,11 @@ def _patch_hop(goal: Version) -> UpgradeHop:
 
 def _prerequisite_hop(newest: Version, following: MinorVersion) -> UpgradeHop:
     reason = say("The newest patch comes before the next minor version.")
-    if least := _MIN_PREVIOUS_PATCH.get(following):
+    if minimum := _MIN_PREVIOUS_PATCH.get(following):
         reason = say(
             "etcd {next} needs all members on {least} or newer.",
             next=_format_minor(following),
-            least=str(least),
+            least=str(minimum),
         )
     return UpgradeHop(version=str(newest), reason=reason, back=_any_time_message())
 
@@ -130,8 +134,8 @@ def _any_time_message() -> Text:
     return say("At any time.")
 
 
-def _format_minor(line: MinorVersion) -> str:
-    return f"{line[0]}.{line[1]}"
+def _format_minor(minor: MinorVersion) -> str:
+    return f"{minor[0]}.{minor[1]}"
 
 
 def with_version(spec: ClusterSpec, version: str, image: str = "") -> ClusterSpec:
@@ -175,126 +179,135 @@ def downgrade_problems(
 
 
 def _problems(
-    spec: ClusterSpec, goal: str, of_direction: _Validator, of_any: Iterable[Problem]
+    spec: ClusterSpec, goal: str, check_direction: _Validator, common: Iterable[Problem]
 ) -> Iterator[Problem]:
     """The direction matters only where nothing else is wrong."""
-    wrong = tuple(of_any)
-    yield from wrong
-    now, then = Version.parse(spec.version), Version.parse(goal)
-    if all(p.can_accept for p in wrong) and now is not None and then is not None:
-        yield from of_direction(spec, now, then)
+    problems = tuple(common)
+    yield from problems
+    current, target = Version.parse(spec.version), Version.parse(goal)
+    if (
+        all(p.can_accept for p in problems)
+        and current is not None
+        and target is not None
+    ):
+        yield from check_direction(spec, current, target)
 
 
 def _upgrade_direction_problems(
-    spec: ClusterSpec, now: Version, then: Version
+    spec: ClusterSpec, current: Version, target: Version
 ) -> Iterator[Problem]:
-    if then < now and then.major_minor != now.major_minor:
+    if target < current and target.major_minor != current.major_minor:
         text = say(
             "etcd {version} is older than {now}. Request a downgrade instead.",
-            version=str(then),
+            version=str(target),
             now=spec.version,
         )
         yield _problem("version_older", text)
         return
-    yield from upgrade_path_problems(now, then)
-    yield from _removed_feature_problems(spec, then)
+    yield from upgrade_path_problems(current, target)
+    yield from _removed_feature_problems(spec, target)
 
 
 def _downgrade_direction_problems(
-    spec: ClusterSpec, now: Version, then: Version
+    spec: ClusterSpec, current: Version, target: Version
 ) -> Iterator[Problem]:
-    if then > now:
+    if target > current:
         text = say(
             "etcd {version} is newer than {now}. Request an upgrade instead.",
-            version=str(then),
+            version=str(target),
             now=spec.version,
         )
         yield _problem("version_newer", text)
     elif (
-        then.major_minor < MIN_DOWNGRADE_TARGET and then.major_minor != now.major_minor
+        target.major_minor < MIN_DOWNGRADE_TARGET
+        and target.major_minor != current.major_minor
     ):
         text = say(
             "The panel cannot downgrade to {line}. Restore a snapshot of {line} as a "
             "new cluster, or follow etcd's downgrade guide by hand.",
-            line=_format_minor(then.major_minor),
+            line=_format_minor(target.major_minor),
         )
         yield _problem("no_way_back", text)
-    elif then.major_minor != now.major_minor and then.major_minor != (
-        now.major,
-        now.minor - 1,
+    elif target.major_minor != current.major_minor and target.major_minor != (
+        current.major,
+        current.minor - 1,
     ):
-        yield _skipped_minor_problem(now, then)
+        yield _skipped_minor_problem(current, target)
 
 
 def _common_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
     """What does not depend on the direction."""
-    wrong = tuple(version_problems(goal))
-    yield from wrong
-    then = Version.parse(goal)
-    if any(not p.can_accept for p in wrong) or then is None:
+    problems = tuple(version_problems(goal))
+    yield from problems
+    target = Version.parse(goal)
+    if any(not p.can_accept for p in problems) or target is None:
         return
-    if str(then) == spec.version and not image and {*running} <= {spec.version}:
+    if str(target) == spec.version and not image and {*running} <= {spec.version}:
         text = say("All members already run etcd {version}.", version=spec.version)
         yield _problem("version_unchanged", text)
         return
-    yield from image_problems(image, str(then))
+    yield from image_problems(image, str(target))
     if any(member.role == Role.LEARNER for member in spec.peers):
         text = say(
             "A member is still joining. Wait for it to join, or remove it first."
         )
         yield Problem(field="members", code="member_joining", text=text)
-    if not image and retag_image(spec.image, str(then)) is None:
+    if not image and retag_image(spec.image, str(target)) is None:
         text = say(
             "The tag of {image} does not contain a version. Specify an image with etcd "
             "{version}.",
             image=spec.image[:100],
-            version=str(then),
+            version=str(target),
         )
         yield Problem(field="image", code="image_missing", text=text)
-    yield from option_problems(spec.options, then)
+    yield from option_problems(spec.options, target)
 
 
 def host_release_problems(
-    offers: Iterable[HostCandidate], goal: str
+    candidates: Iterable[HostCandidate], goal: str
 ) -> Iterator[Problem]:
     """Whether hosts without images have a release, or can get it."""
-    for offer in offers:
-        facts = offer.facts
+    for candidate in candidates:
+        facts = candidate.facts
         if facts is None or goal in facts.versions or facts.pullable:
             continue
         text = say(
             "{host} does not have etcd {version}. Available: {names}.",
-            host=offer.name,
+            host=candidate.name,
             version=goal,
             names=", ".join(facts.versions),
         )
         yield _problem("version_missing", text)
 
 
-def upgrade_path_problems(now: Version, then: Version) -> Iterator[Problem]:
+def upgrade_path_problems(current: Version, target: Version) -> Iterator[Problem]:
     """One minor release at a time, and from a patch that gets along with it."""
-    if then.major_minor == now.major_minor:
+    if target.major_minor == current.major_minor:
         return
-    if then.major_minor != (now.major, now.minor + 1):
-        yield _skipped_minor_problem(now, then)
+    if target.major_minor != (current.major, current.minor + 1):
+        yield _skipped_minor_problem(current, target)
         return
-    least = _MIN_PREVIOUS_PATCH.get(then.major_minor)
-    if least and now < least:
+    minimum = _MIN_PREVIOUS_PATCH.get(target.major_minor)
+    if minimum and current < minimum:
         text = say(
             "etcd {next} needs all members on {least} or newer. Path: {way}.",
-            next=_format_minor(then.major_minor),
-            least=str(least),
-            way=_format_path(now, then),
+            next=_format_minor(target.major_minor),
+            least=str(minimum),
+            way=_format_path(current, target),
         )
         yield _problem("patch_first", text)
 
 
 def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
     """For a cluster with authentication enabled; see etcd's guide upgrade_3_5."""
-    now, then = Version.parse(running), Version.parse(goal)
-    if now and then and (now.major_minor, then.major_minor) == ((3, 4), (3, 5)):
+    current, target = Version.parse(running), Version.parse(goal)
+    if (
+        current
+        and target
+        and (current.major_minor, target.major_minor) == ((3, 4), (3, 5))
+    ):
         text = say(
             "etcd does not support a rolling upgrade from 3.4 to 3.5 while "
             "authentication is enabled, because the format of its WAL entries changed. "
@@ -306,24 +319,27 @@ def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
         )
 
 
-def _skipped_minor_problem(now: Version, then: Version) -> Problem:
+def _skipped_minor_problem(current: Version, target: Version) -> Problem:
     text = say(
-        "No minor version can be skipped. Path: {way}.", way=_format_path(now, then)
+        "No minor version can be skipped. Path: {way}.",
+        way=_format_path(current, target),
     )
     return _problem("minor_skipped", text)
 
 
-def _format_path(now: Version, then: Version) -> str:
-    return ", ".join(stretch.version for stretch in find_upgrade_path(now, then))
+def _format_path(current: Version, target: Version) -> str:
+    return ", ".join(hop.version for hop in find_upgrade_path(current, target))
 
 
-def _removed_feature_problems(spec: ClusterSpec, then: Version) -> Iterator[Problem]:
+def _removed_feature_problems(spec: ClusterSpec, target: Version) -> Iterator[Problem]:
     """What newer releases no longer do."""
-    misfits = (
-        check_proxy_support(spec.bootstrap, then) if spec.proxies else None,
-        check_store_support(StoreProtocol(spec.serves), then) if spec.serves else None,
+    incompatibilities = (
+        check_proxy_support(spec.bootstrap, target) if spec.proxies else None,
+        check_store_support(StoreProtocol(spec.serves), target)
+        if spec.serves
+        else None,
     )
-    for found in misfits:
+    for found in incompatibilities:
         if found is not None:
             yield _problem(found.code, found.text)
 

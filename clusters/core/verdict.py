@@ -84,7 +84,7 @@ class HealthSummary:
 
 def summarize_health(
     members: Sequence[MemberHealth],
-    concerns: Sequence[HealthIssue] = (),
+    issues: Sequence[HealthIssue] = (),
     *,
     restarts: bool = True,
 ) -> HealthSummary:
@@ -95,7 +95,7 @@ def summarize_health(
     down = [member for member in members if not member.serves]
     why = _describe_down_members(down)
     do = _recovery_advice(members, down, restarts=restarts)
-    first = next((one for one in concerns if one.is_threat), None)
+    first = next((issue for issue in issues if issue.is_threat), None)
     if first is not None and first.code == IssueCode.DEFINITION_OUTDATED:
         # Counts and advice that follow from the definition would mislead.
         return HealthSummary(
@@ -103,17 +103,19 @@ def summarize_health(
             what=first.what,
             do=first.do,
             code=first.code.value,
-            notes=tuple(c for c in concerns if c.code not in _FROM_THE_DEFINITION),
+            notes=tuple(c for c in issues if c.code not in _FROM_THE_DEFINITION),
         )
     if first is None or (
         state not in _SERVING and first.code != IssueCode.FOREIGN_PROCESS
     ):
-        wrong = (one.code.value for one in concerns if one.code != IssueCode.LOGGED_IN)
-        code = next(wrong, "")
-        return HealthSummary(
-            state=state, what=what, why=why, do=do, code=code, notes=tuple(concerns)
+        codes = (
+            issue.code.value for issue in issues if issue.code != IssueCode.LOGGED_IN
         )
-    notes = tuple(one for one in concerns if one is not first)
+        code = next(codes, "")
+        return HealthSummary(
+            state=state, what=what, why=why, do=do, code=code, notes=tuple(issues)
+        )
+    notes = tuple(issue for issue in issues if issue is not first)
     is_served = state in _SERVING
     return HealthSummary(
         state=ClusterState.DEGRADED if is_served else state,
@@ -202,10 +204,10 @@ def _recovery_advice(
     advice = next(known, say("Check the member's last log lines."))
     serving = sum(member.serves for member in members)
     if lost := [m.name for m in down if is_lost(m.status, m.cause)]:
-        cure = choose_data_loss_remedy(
+        remedy = choose_data_loss_remedy(
             voters=len(members), serving=serving, lost=len(lost)
         )
-        advice = data_loss_advice(cure, ", ".join(lost))
+        advice = data_loss_advice(remedy, ", ".join(lost))
     elif all(member.is_stopped for member in down):
         advice = say("Start it again when you are done; the panel does not.")
     elif MemberStatus.UNSTARTED in statuses:

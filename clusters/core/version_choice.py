@@ -40,10 +40,10 @@ def resolve_version(
 
 
 def with_full_version(
-    request: ClusterRequest, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> ClusterRequest:
     """The request with its version resolved for its hosts."""
-    hosts = [offers[name] for name in request.hosts if name in offers]
+    hosts = [candidates[name] for name in request.hosts if name in candidates]
     version = resolve_version(request.version, hosts, image=request.image)
     return replace(request, version=version)
 

@@ -76,7 +76,9 @@ def write_blocker(
     return None
 
 
-def needs_credentials(spec: ClusterSpec, kinds: Collection[str], why: Text) -> Failed:
+def needs_credentials(
+    spec: ClusterSpec, kinds: Collection[str], reason: Text
+) -> Failed:
     """The failure for alarms that etcd does not let the panel list or disarm."""
     return Failed(
         code=WRITES_BLOCKED,
@@ -84,7 +86,7 @@ def needs_credentials(spec: ClusterSpec, kinds: Collection[str], why: Text) -> F
             "Writes are blocked by an alarm ({alarms}) that the panel cannot disarm. "
             "{why}",
             alarms=", ".join(sorted(kinds)),
-            why=why,
+            why=reason,
         ),
         advice=say(
             "Set the credentials of a root user (etcdpanel set-credentials {name}), "
@@ -95,11 +97,11 @@ def needs_credentials(spec: ClusterSpec, kinds: Collection[str], why: Text) -> F
     )
 
 
-def write_failed(spec: ClusterSpec, why: Text) -> Failed:
+def write_failed(spec: ClusterSpec, reason: Text) -> Failed:
     """The failure for any cause other than an alarm or the quota."""
     return Failed(
         code=WRITES_BLOCKED,
-        why=say("The cluster did not accept a test write: {why}", why=why),
+        why=say("The cluster did not accept a test write: {why}", why=reason),
         advice=say(
             "Follow the next step on the cluster's page, or in etcdpanel show-cluster "
             "{name}.",
@@ -138,10 +140,10 @@ def _corruption_failure(
             "Restore a snapshot (etcdpanel restore-cluster {name} --in-place).",
             name=spec.name,
         )
-    why = say(
+    reason = say(
         "Writes are blocked by a CORRUPT alarm on {names}.", names=", ".join(names)
     )
-    return Failed(code=WRITES_BLOCKED, why=why, advice=advice)
+    return Failed(code=WRITES_BLOCKED, why=reason, advice=advice)
 
 
 def _no_space_failure(

@@ -55,21 +55,21 @@ class Resolver:
         """
         servers = self._name_servers or _get_system_name_servers()
         with ThreadPoolExecutor(max_workers=len(servers)) as pool:
-            said = list(
+            results = list(
                 pool.map(lambda server: self._query_server(server, zone), servers)
             )
-        failed = [seen for seen in said if seen.code]
-        if len(failed) == len(said):
+        failed = [result for result in results if result.code]
+        if len(failed) == len(results):
             first = failed[0]
             raise Unavailable(first.why, code=first.code, advice=first.advice)
-        return dict(zip(servers, said, strict=True))
+        return dict(zip(servers, results, strict=True))
 
     def _query_server(self, server: str, zone: Zone) -> ObservedZone:
-        questions = _ServerLookup(server, self._timeout)
+        lookup = _ServerLookup(server, self._timeout)
         try:
-            return questions.query_zone(zone)
+            return lookup.query_zone(zone)
         except dns.exception.Timeout:
-            return _timeout_result(server, questions.seconds)
+            return _timeout_result(server, lookup.seconds)
         except (dns.exception.DNSException, OSError, EOFError) as error:
             return _error_result(server, error)
 
@@ -132,9 +132,9 @@ class _ServerLookup:
         self, name: str, kind: dns.rdatatype.RdataType
     ) -> Iterable[dns.rdata.Rdata]:
         """Follow aliases: a server that does not look further names only the next."""
-        asked = dns.name.from_text(name)
+        query_name = dns.name.from_text(name)
         for _ in range(_MAX_ALIASES):
-            response = self._exchange(asked, kind)
+            response = self._exchange(query_name, kind)
             if response.rcode() not in _VALID_RCODES:
                 self.refused[name] = dns.rcode.to_text(response.rcode())
                 return ()
@@ -143,7 +143,7 @@ class _ServerLookup:
                 return chain.answer
             if not chain.cnames:
                 return ()
-            asked = chain.canonical_name
+            query_name = chain.canonical_name
         return ()
 
     def _exchange(
@@ -162,10 +162,10 @@ class _ServerLookup:
             return self._send_once(query)
 
     def _send_once(self, query: dns.message.QueryMessage) -> dns.message.QueryMessage:
-        where, port = _split_host_port(self.server)
-        left = max(_MAX_SECONDS - self.seconds, 0.0)
+        address, port = _split_host_port(self.server)
+        remaining = max(_MAX_SECONDS - self.seconds, 0.0)
         response, _ = dns.query.udp_with_fallback(
-            query, where, min(self.timeout, left), port, ignore_unexpected=True
+            query, address, min(self.timeout, remaining), port, ignore_unexpected=True
         )
         if not isinstance(response, dns.message.QueryMessage):
             raise dns.exception.FormError

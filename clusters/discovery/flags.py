@@ -18,34 +18,34 @@ _FILE_FLAGS = {
 }
 
 
-def v2_flags(ticket: DiscoveryConfig) -> tuple[str, ...]:
+def v2_flags(discovery_config: DiscoveryConfig) -> tuple[str, ...]:
     """Of v2 discovery and the public service: the URL is the cluster's token too, so
     each member gets the same letters. A member that finds the cluster full exits.
     """
-    return (f"--discovery={ticket.url}", "--discovery-fallback=exit")
+    return (f"--discovery={discovery_config.url}", "--discovery-fallback=exit")
 
 
 def v3_flags(
-    ticket: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
+    discovery_config: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
 ) -> tuple[str, ...]:
     """Of v3 discovery. The token is the cluster's; endpoints may be written in any way.
 
     `files` has a path for each text of the access: "ca", "cert" and "key".
     """
     return (
-        f"--discovery-token={ticket.token}",
-        f"--discovery-endpoints={','.join(ticket.endpoints)}",
-        *_tls_flags(ticket, access, files),
+        f"--discovery-token={discovery_config.token}",
+        f"--discovery-endpoints={','.join(discovery_config.endpoints)}",
+        *_tls_flags(discovery_config, access, files),
         *_credential_flags(access),
     )
 
 
-def srv_flags(ticket: DiscoveryConfig, cluster_token: str) -> tuple[str, ...]:
+def srv_flags(discovery_config: DiscoveryConfig, cluster_token: str) -> tuple[str, ...]:
     """Of SRV records: those of a domain, or of one service of several in it."""
-    service = f"--discovery-srv-name={ticket.service_name}"
+    service = f"--discovery-srv-name={discovery_config.service_name}"
     return (
-        f"--discovery-srv={ticket.domain}",
-        *((service,) if ticket.service_name else ()),
+        f"--discovery-srv={discovery_config.domain}",
+        *((service,) if discovery_config.service_name else ()),
         f"--initial-cluster-token={cluster_token}",
         "--initial-cluster-state=new",
     )
@@ -61,15 +61,17 @@ def proxy_flags(
 
 
 def _tls_flags(
-    ticket: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
+    discovery_config: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
 ) -> tuple[str, ...]:
     """Without a certificate of its own, a member speaks TLS only when it is told to."""
-    if not any(url.startswith("https://") for url in ticket.endpoints):
+    if not any(url.startswith("https://") for url in discovery_config.endpoints):
         return ()
-    texts = {"ca": access.ca, "cert": access.cert, "key": access.key}
-    given = [f"{_FILE_FLAGS[name]}={files[name]}" for name in TLS_FILES if texts[name]]
+    contents = {"ca": access.ca, "cert": access.cert, "key": access.key}
+    file_flags = [
+        f"{_FILE_FLAGS[name]}={files[name]}" for name in TLS_FILES if contents[name]
+    ]
     skip = ("--discovery-insecure-skip-tls-verify=true",) if access.skip_verify else ()
-    return ("--discovery-insecure-transport=false", *given, *skip)
+    return ("--discovery-insecure-transport=false", *file_flags, *skip)
 
 
 def _credential_flags(access: StoreAccess) -> tuple[str, ...]:

@@ -23,14 +23,14 @@ class MemoryRegistry:
 
     def inspect(self, path: str) -> ObservedToken | None:
         """None when the store knows nothing of the token."""
-        seen = call_fake(self._socket_path, "registry_look", path)
-        if seen is None:
+        result = call_fake(self._socket_path, "registry_look", path)
+        if result is None:
             return None
         registrations = tuple(
-            Registration(**{**one, "peer_urls": tuple(one["peer_urls"])})
-            for one in seen["registrations"]
+            Registration(**{**entry, "peer_urls": tuple(entry["peer_urls"])})
+            for entry in result["registrations"]
         )
-        return ObservedToken(size=seen["size"], registrations=registrations)
+        return ObservedToken(size=result["size"], registrations=registrations)
 
     def write_size(self, path: str, size: int) -> None:
         """Open a token for so many members; another size is never overwritten."""
@@ -53,21 +53,21 @@ class MemoryResolver:
 
     def inspect(self, zone: Zone) -> dict[str, ObservedZone]:
         """What every server says of a zone; Unavailable when none says anything."""
-        said = {
+        results = {
             server: self._query_server(server, zone)
             for server in self._name_servers or ("own",)
         }
-        failed = [seen for seen in said.values() if seen.code]
-        if len(failed) == len(said):
+        failed = [result for result in results.values() if result.code]
+        if len(failed) == len(results):
             raise Unavailable(failed[0].why, code=failed[0].code)
-        return said
+        return results
 
     def _query_server(self, server: str, zone: Zone) -> ObservedZone:
         try:
             lines = call_fake(self._socket_path, "dns_look", server)
         except BackendError:
-            why = say("The name server {server} does not answer.", server=server)
-            return ObservedZone(code="dns_unreachable", why=why)
+            reason = say("The name server {server} does not answer.", server=server)
+            return ObservedZone(code="dns_unreachable", why=reason)
         return parse_zone(zone, lines)
 
 

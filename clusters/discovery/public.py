@@ -66,26 +66,26 @@ class PublicService:
 
     def probe(self) -> ObservedStore:
         """That it is well, by its own check, which reaches into its store."""
-        answer = self._http.get(f"{self._address}/health")
-        if answer.status != _OK or answer.is_html:
-            raise self._error_for(answer)
-        if answer.text.strip() != "OK":
-            raise self._not_a_service_error(answer)
-        return ObservedStore(clock_ahead=answer.clock_ahead)
+        response = self._http.get(f"{self._address}/health")
+        if response.status != _OK or response.is_html:
+            raise self._error_for(response)
+        if response.text.strip() != "OK":
+            raise self._not_a_service_error(response)
+        return ObservedStore(clock_ahead=response.clock_ahead)
 
     def create_token(self, size: int) -> str:
         """The URL of a fresh token for so many members."""
-        answer = self._http.get(f"{self._address}/new?size={size}")
-        if answer.status != _OK or answer.is_html:
-            raise self._error_for(answer)
-        url = answer.text.strip()
-        address = None if answer.is_truncated else parse_url(url)
+        response = self._http.get(f"{self._address}/new?size={size}")
+        if response.status != _OK or response.is_html:
+            raise self._error_for(response)
+        url = response.text.strip()
+        address = None if response.is_truncated else parse_url(url)
         if address is None:
-            raise self._invalid_token_error(answer)
+            raise self._invalid_token_error(response)
         if not same_origin(url, self._address):
             raise self._foreign_token_error(address.origin)
         if not self._is_token(address.path):
-            raise self._invalid_token_error(answer)
+            raise self._invalid_token_error(response)
         return url
 
     def inspect(self, path: str) -> ObservedToken | None:
@@ -95,36 +95,36 @@ class PublicService:
         return read_v2_token(path, self._read)
 
     def _is_token(self, path: str) -> bool:
-        fits = _TOKEN_PATH.fullmatch(path) is not None
-        return fits and path.rpartition("/")[0] == self._prefix
+        matches = _TOKEN_PATH.fullmatch(path) is not None
+        return matches and path.rpartition("/")[0] == self._prefix
 
     def _read(self, path: str) -> Node | None:
-        answer = self._http.get(f"{self._origin}{path}")
-        node = parse_node(answer)
-        if node is not None or parse_error_code(answer) == KEY_NOT_FOUND:
+        response = self._http.get(f"{self._origin}{path}")
+        node = parse_node(response)
+        if node is not None or parse_error_code(response) == KEY_NOT_FOUND:
             return node
-        if answer.status == _BAD_REQUEST:
+        if response.status == _BAD_REQUEST:
             # Some say so of an unknown token, and also when their store is away.
             self.probe()
             return None
-        raise self._error_for(answer)
+        raise self._error_for(response)
 
-    def _error_for(self, answer: PlainResponse) -> BackendError:
-        if answer.is_redirect:
-            return self._redirect_error(answer)
-        is_away = _STORE_UNAVAILABLE.search(answer.text) is not None
-        if answer.status >= _SERVER_ERROR or is_away:
-            return self._unavailable_error(answer)
-        if answer.status == _BAD_REQUEST and not answer.is_html:
-            return self._rejected_error(answer)
-        return self._not_a_service_error(answer)
+    def _error_for(self, response: PlainResponse) -> BackendError:
+        if response.is_redirect:
+            return self._redirect_error(response)
+        is_store_down = _STORE_UNAVAILABLE.search(response.text) is not None
+        if response.status >= _SERVER_ERROR or is_store_down:
+            return self._unavailable_error(response)
+        if response.status == _BAD_REQUEST and not response.is_html:
+            return self._rejected_error(response)
+        return self._not_a_service_error(response)
 
-    def _redirect_error(self, answer: PlainResponse) -> BackendError:
+    def _redirect_error(self, response: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} redirects to {target}",
                 url=self._address,
-                target=quote(answer.headers.get("Location", ""), MAX_QUOTE_LENGTH),
+                target=quote(response.headers.get("Location", ""), MAX_QUOTE_LENGTH),
             ),
             code="service_redirects",
             advice=say(
@@ -133,34 +133,34 @@ class PublicService:
             ),
         )
 
-    def _unavailable_error(self, answer: PlainResponse) -> Unavailable:
+    def _unavailable_error(self, response: PlainResponse) -> Unavailable:
         return Unavailable(
             say(
                 "The discovery service at {url} does not work: {reason}",
                 url=self._address,
-                reason=answer.summary,
+                reason=response.summary,
             ),
             code="service_unavailable",
             advice=_PRIVATE_STORE_ADVICE,
         )
 
-    def _rejected_error(self, answer: PlainResponse) -> BackendError:
+    def _rejected_error(self, response: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} does not issue tokens: {reason}",
                 url=self._address,
-                reason=answer.summary,
+                reason=response.summary,
             ),
             code="service_refused",
             advice=_PRIVATE_STORE_ADVICE,
         )
 
-    def _not_a_service_error(self, answer: PlainResponse) -> BackendError:
+    def _not_a_service_error(self, response: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The server at {url} is not a discovery service: {reason}",
                 url=self._address,
-                reason=answer.summary,
+                reason=response.summary,
             ),
             code="service_not_discovery",
             advice=_CHECK_ADDRESS_ADVICE,
@@ -178,12 +178,12 @@ class PublicService:
             advice=_CHECK_ADDRESS_ADVICE,
         )
 
-    def _invalid_token_error(self, answer: PlainResponse) -> BackendError:
+    def _invalid_token_error(self, response: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The discovery service at {url} returned an invalid token: {reason}",
                 url=self._address,
-                reason=answer.summary,
+                reason=response.summary,
             ),
             code="service_answer_invalid",
             advice=_PRIVATE_STORE_ADVICE,

@@ -73,20 +73,20 @@ _ERROR_PATTERNS = (
 )
 
 
-def translate_rpc_error(refusal: RpcCallError, url: str) -> BackendError:
+def translate_rpc_error(error: RpcCallError, url: str) -> BackendError:
     """The error for it, about a store at this address."""
-    said, reason = f"{refusal.message} {refusal.code}", _extract_reason(refusal)
+    message, reason = f"{error.message} {error.code}", _extract_reason(error)
     params: dict[str, Value] = {
         "url": url,
         "registry": REGISTRY,
         "words": reason,
     }
     for known in _ERROR_PATTERNS:
-        if re.search(known.pattern, said, re.IGNORECASE):
+        if re.search(known.pattern, message, re.IGNORECASE):
             text = Text(known.text.template, params)
             advice = Text(known.advice.template, params)
             return BackendError(text, code=known.code, advice=advice)
-    if refusal.is_unreachable:
+    if error.is_unreachable:
         return _unreachable_error(reason, url)
     return BackendError(
         say(
@@ -114,13 +114,13 @@ def _unreachable_error(reason: Text, url: str) -> Unavailable:
     )
 
 
-def _extract_reason(refusal: RpcCallError) -> Text:
+def _extract_reason(error: RpcCallError) -> Text:
     """gRPC puts the cause last, behind addresses and inner states."""
-    for words, reason in _REASONS:
-        if re.search(words, f"{refusal.message} {refusal.code}", re.IGNORECASE):
+    for pattern, reason in _REASONS:
+        if re.search(pattern, f"{error.message} {error.code}", re.IGNORECASE):
             return reason
-    cause = _BEFORE_CAUSE.sub("", " ".join(refusal.message.split()), count=1)
-    return quote(cause.removesuffix(": OK") or refusal.code, MAX_QUOTE_LENGTH)
+    cause = _BEFORE_CAUSE.sub("", " ".join(error.message.split()), count=1)
+    return quote(cause.removesuffix(": OK") or error.code, MAX_QUOTE_LENGTH)
 
 
 _REASONS = (

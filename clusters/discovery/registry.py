@@ -63,14 +63,14 @@ def size_mismatch_error(found: str, size: int) -> BackendError:
     )
 
 
-def parse_node(answer: PlainResponse) -> Node | None:
+def parse_node(response: PlainResponse) -> Node | None:
     """What a v2 store tells of a key."""
-    node = answer.json().get("node") if answer.status in _SUCCESS_STATUSES else None
+    node = response.json().get("node") if response.status in _SUCCESS_STATUSES else None
     return node if isinstance(node, dict) else None
 
 
-def parse_error_code(answer: PlainResponse) -> int | None:
-    code = answer.json().get("errorCode")
+def parse_error_code(response: PlainResponse) -> int | None:
+    code = response.json().get("errorCode")
     return code if isinstance(code, int) else None
 
 
@@ -84,7 +84,7 @@ def _parse_registrations(nodes: Iterable[Any]) -> Iterable[Registration]:
 
 
 def _printable(text: str) -> str:
-    return "".join(letter if letter.isprintable() else " " for letter in text)
+    return "".join(char if char.isprintable() else " " for char in text)
 
 
 def _int_or_zero(found: Any) -> int:

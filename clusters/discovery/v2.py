@@ -59,15 +59,15 @@ class V2Store:
 
     def probe(self) -> ObservedStore:
         """Its version, and that it can be a store of v2 discovery at all."""
-        answer = self._http.get(f"{self._url}/version")
-        version = answer.json().get("etcdserver")
-        if answer.status != _OK or not isinstance(version, str):
-            raise self._not_a_store_error(answer)
+        response = self._http.get(f"{self._url}/version")
+        version = response.json().get("etcdserver")
+        if response.status != _OK or not isinstance(version, str):
+            raise self._not_a_store_error(response)
         version = str(quote(version, 40))
         keys = self._http.get(f"{self._url}{_PROBE_KEY}")
         if parse_error_code(keys) != KEY_NOT_FOUND and parse_node(keys) is None:
             raise self._error_for(keys, version)
-        return ObservedStore(version=version, clock_ahead=answer.clock_ahead)
+        return ObservedStore(version=version, clock_ahead=response.clock_ahead)
 
     def inspect(self, path: str) -> ObservedToken | None:
         """A token as it is now; None when it has neither a size nor a member."""
@@ -76,11 +76,11 @@ class V2Store:
     def write_size(self, path: str, size: int) -> None:
         """Open a token for so many members; another size is never overwritten."""
         url = f"{self._url}{_size_path(path)}?prevExist=false"
-        answer = self._http.put(url, {"value": str(size)})
-        if answer.status == _CREATED and parse_node(answer) is not None:
+        response = self._http.put(url, {"value": str(size)})
+        if response.status == _CREATED and parse_node(response) is not None:
             return
-        if parse_error_code(answer) != ALREADY_EXISTS:
-            raise self._error_for(answer)
+        if parse_error_code(response) != ALREADY_EXISTS:
+            raise self._error_for(response)
         found = self._read(_size_path(path))
         if found is not None and found.get("value") == str(size):
             return
@@ -97,38 +97,38 @@ class V2Store:
         self._delete(f"{_validate_path(path)}/{member_id}")
 
     def _delete(self, path: str) -> None:
-        answer = self._http.delete(f"{self._url}{path}")
-        if answer.status != _OK and parse_error_code(answer) != KEY_NOT_FOUND:
-            raise self._error_for(answer)
+        response = self._http.delete(f"{self._url}{path}")
+        if response.status != _OK and parse_error_code(response) != KEY_NOT_FOUND:
+            raise self._error_for(response)
 
     def _read(self, path: str) -> dict[str, Any] | None:
         """A node of the store; None when there is none."""
-        answer = self._http.get(f"{self._url}{path}")
-        node = parse_node(answer)
-        if node is None and parse_error_code(answer) != KEY_NOT_FOUND:
-            raise self._error_for(answer)
+        response = self._http.get(f"{self._url}{path}")
+        node = parse_node(response)
+        if node is None and parse_error_code(response) != KEY_NOT_FOUND:
+            raise self._error_for(response)
         return node
 
-    def _error_for(self, answer: PlainResponse, version: str = "") -> BackendError:
-        said = answer.json().get("message")
-        if isinstance(said, str):
-            return self._store_error(answer, said)
-        if answer.status == _NOT_FOUND and not answer.is_html:
+    def _error_for(self, response: PlainResponse, version: str = "") -> BackendError:
+        message = response.json().get("message")
+        if isinstance(message, str):
+            return self._store_error(response, message)
+        if response.status == _NOT_FOUND and not response.is_html:
             return self._no_v2_error(version)
-        if answer.status >= _SERVER_ERROR:
-            return self._unreachable_error(answer.summary)
-        return self._not_a_store_error(answer)
+        if response.status >= _SERVER_ERROR:
+            return self._unreachable_error(response.summary)
+        return self._not_a_store_error(response)
 
-    def _store_error(self, answer: PlainResponse, said: str) -> BackendError:
+    def _store_error(self, response: PlainResponse, message: str) -> BackendError:
         """A store that cannot do it now says so in its own form, with a 5xx."""
-        words = quote(said, MAX_QUOTE_LENGTH)
-        if answer.status >= _SERVER_ERROR:
-            return self._unreachable_error(words)
+        quoted = quote(message, MAX_QUOTE_LENGTH)
+        if response.status >= _SERVER_ERROR:
+            return self._unreachable_error(quoted)
         return BackendError(
             say(
                 "The store at {url} returned an error: {words}",
                 url=self._url,
-                words=words,
+                words=quoted,
             ),
             code="store_refused",
             advice=say("Use a new token, or check the store's log."),
@@ -143,12 +143,12 @@ class V2Store:
             )
         return BackendError(text, code="store_without_v2", advice=_NEEDS_V2_ADVICE)
 
-    def _not_a_store_error(self, answer: PlainResponse) -> BackendError:
+    def _not_a_store_error(self, response: PlainResponse) -> BackendError:
         return BackendError(
             say(
                 "The server at {url} is not etcd: {reason}",
                 url=self._url,
-                reason=answer.summary,
+                reason=response.summary,
             ),
             code="not_a_store",
             advice=_CHECK_STORE_ADVICE,

@@ -57,8 +57,8 @@ class V3Store:
         self._call(self._check_permission)
         try:
             version = self._call(self._get_version)
-        except BackendError as refusal:
-            if refusal.code != "store_permission":
+        except BackendError as error:
+            if error.code != "store_permission":
                 raise
             version = ""
         return ObservedStore(version=str(quote(version, 40)))
@@ -86,11 +86,11 @@ class V3Store:
         key = f"{_prefix(token)}/members/{member_id}"
         self._call(lambda client: self._delete(client, key, b""))
 
-    def _call(self, ask: RpcCall[ResultT]) -> ResultT:
+    def _call(self, rpc: RpcCall[ResultT]) -> ResultT:
         try:
-            return self._client.call(ask)
-        except RpcCallError as refusal:
-            raise translate_rpc_error(refusal, self._url) from refusal
+            return self._client.call(rpc)
+        except RpcCallError as error:
+            raise translate_rpc_error(error, self._url) from error
 
     def _get_version(self, client: Any) -> str:
         from clusters.etcd.compat import etcdrpc
@@ -123,7 +123,7 @@ class V3Store:
         from clusters.etcd.compat import etcdrpc
 
         members = f"{prefix}/members/"
-        wanted = (
+        ranges = (
             etcdrpc.RangeRequest(key=f"{prefix}{SIZE_KEY}".encode()),
             etcdrpc.RangeRequest(
                 key=members.encode(),
@@ -133,9 +133,9 @@ class V3Store:
                 sort_target=etcdrpc.RangeRequest.CREATE,
             ),
         )
-        success = [etcdrpc.RequestOp(request_range=one) for one in wanted]
-        answer = self._commit(client, etcdrpc.TxnRequest(success=success))
-        sizes, found = (one.response_range.kvs for one in answer.responses)
+        success = [etcdrpc.RequestOp(request_range=item) for item in ranges]
+        response = self._commit(client, etcdrpc.TxnRequest(success=success))
+        sizes, found = (item.response_range.kvs for item in response.responses)
         registrations = _parse_registrations(found, members)
         if not sizes and not registrations:
             return None
@@ -159,10 +159,10 @@ class V3Store:
             success=[etcdrpc.RequestOp(request_put=put)],
             failure=[etcdrpc.RequestOp(request_range=read)],
         )
-        answer = self._commit(client, request)
-        if answer.succeeded:
+        response = self._commit(client, request)
+        if response.succeeded:
             return value
-        (before,) = answer.responses[0].response_range.kvs
+        (before,) = response.responses[0].response_range.kvs
         return str(before.value.decode(errors="replace"))
 
     def _delete(self, client: Any, key: str, end: bytes) -> None:

@@ -242,25 +242,25 @@ class RestoreDriver(Protocol):
     """Snapshot restores and offline access to a member's data."""
 
     def restore_volume(
-        self, asked: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+        self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
         """Make a volume with what a snapshot holds. One that a worker has left half
         made is made anew."""
         ...
 
     def try_snapshot(
-        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+        self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
     ) -> RestoredState:
         """Restore a snapshot into a place that goes again, start a member there whom
         nobody else can reach, and ask it what it holds."""
         ...
 
-    def wal_position(self, asked: OfflineSnapshotSpec) -> Position | None:
+    def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         """The last WAL entry in an existing volume; None if it has no WAL."""
         ...
 
     def rescued(
-        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+        self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
     ) -> AbstractContextManager[OfflineDatabase]:
         """Apply a stopped member's WAL in a temporary copy of its volume.
 

@@ -15,11 +15,11 @@ _guard: ContextVar[Callable[[], None] | None] = ContextVar("guard", default=None
 @contextmanager
 def fenced(guard: Callable[[], None]) -> Iterator[None]:
     """What is changed inside, in this thread, asks `guard`; it raises to stop."""
-    before = _guard.set(guard)
+    token = _guard.set(guard)
     try:
         yield
     finally:
-        _guard.reset(before)
+        _guard.reset(token)
 
 
 def check() -> None:

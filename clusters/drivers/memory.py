@@ -50,20 +50,20 @@ class MemoryDriver:
             )
 
     def find_image(self, reference: str) -> ObservedImage | None:
-        seen = self._call("find_image", reference)
-        return ObservedImage(**seen) if seen else None
+        data = self._call("find_image", reference)
+        return ObservedImage(**data) if data else None
 
     def find_network(self, name: str) -> ObservedObject | None:
-        seen = self._call("find_network", name)
-        return ObservedObject(**seen) if seen else None
+        data = self._call("find_network", name)
+        return ObservedObject(**data) if data else None
 
     def find_volume(self, name: str) -> ObservedVolume | None:
-        seen = self._call("find_volume", name)
-        return ObservedVolume(**seen) if seen else None
+        data = self._call("find_volume", name)
+        return ObservedVolume(**data) if data else None
 
     def find_instance(self, name: str) -> ObservedInstance | None:
-        seen = self._call("find_instance", name)
-        return _parse_instance(seen) if seen else None
+        data = self._call("find_instance", name)
+        return _parse_instance(data) if data else None
 
     def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
         return tuple(map(_parse_instance, self._call("find_all", installation)))
@@ -113,24 +113,24 @@ class MemoryDriver:
     def pull_image(
         self, reference: str, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        heard = time.monotonic()
+        last_progress_at = time.monotonic()
         lines = stream_responses(
             self._socket_path, "pull_image", _POLL_SECONDS, reference
         )
         with closing(lines):
-            for answer in lines:
+            for response in lines:
                 if stop():
                     return
-                if answer is None:
-                    self._check_stall(reference, heard)
-                elif "progress" in answer:
-                    heard = time.monotonic()
-                    progress(answer["progress"])
+                if response is None:
+                    self._check_stall(reference, last_progress_at)
+                elif "progress" in response:
+                    last_progress_at = time.monotonic()
+                    progress(response["progress"])
                 else:
                     return
 
-    def _check_stall(self, reference: str, heard: float) -> None:
-        if time.monotonic() - heard > self._stall_seconds:
+    def _check_stall(self, reference: str, last_progress_at: float) -> None:
+        if time.monotonic() - last_progress_at > self._stall_seconds:
             raise BackendError(
                 say("The pull of {reference} stalled.", reference=reference),
                 code="pull_stalled",
@@ -172,39 +172,39 @@ class MemoryDriver:
 
     def restore_volume(
         self,
-        asked: VolumeRestoreSpec,
+        request: VolumeRestoreSpec,
         progress: ProgressCallback,  # noqa: ARG002
         stop: StopCheck,  # noqa: ARG002
     ) -> None:
         self._call(
             "restore_volume",
-            asked.volume,
-            dict(asked.labels),
-            *_restore_arguments(asked),
+            request.volume,
+            dict(request.labels),
+            *_restore_arguments(request),
         )
 
     def try_snapshot(
-        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+        self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
     ) -> RestoredState:  # noqa: ARG002
-        told = self._call(
-            "try_snapshot", asked.volume, revision, *_restore_arguments(asked)
+        data = self._call(
+            "try_snapshot", request.volume, revision, *_restore_arguments(request)
         )
-        return RestoredState(**told)
+        return RestoredState(**data)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(v for v in self.facts().versions if not v.startswith("3.4."))
 
-    def wal_position(self, asked: OfflineSnapshotSpec) -> Position | None:
-        found = self._call("wal_position", asked.volume)
+    def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
+        found = self._call("wal_position", request.volume)
         return Position(*found) if found else None
 
     @contextmanager
     def rescued(
-        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+        self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
     ) -> Iterator[OfflineDatabase]:  # noqa: ARG002
-        told = self._call("rescue", asked.volume)
-        scratch.write_bytes(bytes.fromhex(told.pop("copy")))
-        yield OfflineDatabase(database=scratch, contents=RestoredState(**told))
+        data = self._call("rescue", request.volume)
+        scratch.write_bytes(bytes.fromhex(data.pop("copy")))
+        yield OfflineDatabase(database=scratch, contents=RestoredState(**data))
 
     def remove_volume(self, name: str) -> None:
         self._call("remove_volume", name)
@@ -240,19 +240,19 @@ class MemoryDriver:
         self._call("stop_instance", instance_id)
 
     def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
-        verb = "set_restart_policy" if restarts else "unset_restart_policy"
-        self._call(verb, instance_id)
+        method = "set_restart_policy" if restarts else "unset_restart_policy"
+        self._call(method, instance_id)
 
-    def _call(self, verb: str, *args: Any) -> Any:
-        return call_fake(self._socket_path, verb, *args)
-
-
-def _restore_arguments(asked: VolumeRestoreSpec) -> tuple[list[str], str]:
-    return list(asked.flags), asked.snapshot.read_bytes().hex()
+    def _call(self, method: str, *args: Any) -> Any:
+        return call_fake(self._socket_path, method, *args)
 
 
-def _parse_instance(seen: Mapping[str, Any]) -> ObservedInstance:
-    networks = tuple(seen["networks"])
+def _restore_arguments(request: VolumeRestoreSpec) -> tuple[list[str], str]:
+    return list(request.flags), request.snapshot.read_bytes().hex()
+
+
+def _parse_instance(data: Mapping[str, Any]) -> ObservedInstance:
+    networks = tuple(data["networks"])
     return ObservedInstance(
-        **{**seen, "state": RunState(seen["state"]), "networks": networks}
+        **{**data, "state": RunState(data["state"]), "networks": networks}
     )

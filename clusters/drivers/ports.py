@@ -21,18 +21,18 @@ def taken_ports(address: str, ports: Iterable[int]) -> Mapping[int, str]:
 
 def free_port() -> int:
     """One of 127.0.0.1 that nobody has, for something that ends in a moment."""
-    with socket.create_server((LOOPBACK, 0)) as trial:
-        port: int = trial.getsockname()[1]
+    with socket.create_server((LOOPBACK, 0)) as sock:
+        port: int = sock.getsockname()[1]
         return port
 
 
 def _can_bind(address: str, port: int) -> bool:
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    with socket.socket(family, socket.SOCK_STREAM) as trial:
+    with socket.socket(family, socket.SOCK_STREAM) as sock:
         # As Go does: a port whose last connections only linger is free.
-        trial.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            trial.bind((address, port))
+            sock.bind((address, port))
         except OSError as error:
             if error.errno in {errno.EADDRINUSE, errno.EACCES}:
                 return False

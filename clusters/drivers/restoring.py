@@ -33,13 +33,13 @@ _ERROR = re.compile(r"^(?:Error: ?|(?=panic: ))(.+)$", re.MULTILINE)
 
 def restore_failed_error(lines: Iterable[str]) -> BackendError:
     """The tool ended with an error; only without one is anything restored."""
-    written = [line.strip() for line in lines if line.strip()]
-    named = _ERROR.findall("\n".join(written))
-    why = (named or written or ["-"])[-1]
-    if "expected sha256" in why:
+    output = [line.strip() for line in lines if line.strip()]
+    errors = _ERROR.findall("\n".join(output))
+    reason = (errors or output or ["-"])[-1]
+    if "expected sha256" in reason:
         return BackendError(FILE_DAMAGED, code="restore_failed", advice=USE_A_COPY)
     return BackendError(
-        say("etcdutl did not restore the snapshot: {why}", why=quote(why, 300)),
+        say("etcdutl did not restore the snapshot: {why}", why=quote(reason, 300)),
         code="restore_failed",
         advice=say("Try another snapshot."),
     )
@@ -79,8 +79,8 @@ def verification_failed_error() -> BackendError:
     )
 
 
-def data_damaged_error(why: Text) -> BackendError:
-    text = say("The member's data is damaged: {why}", why=why)
+def data_damaged_error(reason: Text) -> BackendError:
+    text = say("The member's data is damaged: {why}", why=reason)
     return BackendError(text, code=DATA_DAMAGED)
 
 
@@ -96,13 +96,13 @@ def wal_errors() -> Iterator[None]:
 def copy_start_error(log: Sequence[str]) -> BackendError:
     """Tell damaged data from a failure of the host, such as a full disk."""
     panics = [line for line in log if line.startswith("panic: ")]
-    why = quote(read_line((panics or log or ["-"])[-1]).message, 300)
+    reason = quote(read_line((panics or log or ["-"])[-1]).message, 300)
     cause = explain_log(log)
     is_damaged = cause.code == DATA_DAMAGED if cause else bool(panics)
     if is_damaged:
-        return data_damaged_error(why)
+        return data_damaged_error(reason)
     return BackendError(
-        say("etcd did not start on a copy of the member's data: {why}", why=why),
+        say("etcd did not start on a copy of the member's data: {why}", why=reason),
         code="copy_failed",
         advice=say("Check the free disk space and memory of the host, then retry."),
     )

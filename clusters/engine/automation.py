@@ -26,8 +26,8 @@ def start_automatic_operation(
     cluster: Cluster,
     kind: OperationKind,
     request: Mapping[str, Any],
-    *why: LogLine,
-    **told: Any,
+    *lines: LogLine,
+    **fields: Any,
 ) -> bool:
     """Start an operation of the panel's own; False when somebody else was faster."""
     try:
@@ -35,9 +35,9 @@ def start_automatic_operation(
             if _is_repair_paused(cluster):
                 return False
             operation = Operation.open_for(
-                cluster, kind, request, actor_name="etcdpanel", via=Via.PANEL, **told
+                cluster, kind, request, actor_name="etcdpanel", via=Via.PANEL, **fields
             )
-            Event.first(operation, *why)
+            Event.first(operation, *lines)
     except IntegrityError:  # somebody changes the cluster just now
         _cancel_automatic_snapshot(cluster)
         return False
@@ -67,9 +67,11 @@ def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
         return False
     if _started_recently(cluster, OperationKind.REPLACE, REPLACE_COOLDOWN):
         return False
-    looks = Observation.objects.filter(member__cluster=cluster).select_related("member")
+    observations = Observation.objects.filter(member__cluster=cluster).select_related(
+        "member"
+    )
     waited = timedelta(minutes=cluster.replace_after)
-    lost = looks.filter(
+    lost = observations.filter(
         status=MemberStatus.LOST, since__lte=Now() - waited, member__counts=True
     )
     row = lost.order_by("member__ordinal").first()
@@ -77,14 +79,16 @@ def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
         return False
     name = row.member.name
     serving = {
-        look.member.name for look in looks if look.member and look.facts.get("serves")
+        observation.member.name
+        for observation in observations
+        if observation.member and observation.facts.get("serves")
     }
     if any(replace_problems(spec, spec.member(name), serving, is_lost=True)):
         return False
     text = say("{name} has been lost for too long.", name=name)
     request = {"name": cluster.name, "member": name, "accept": []}
-    why = LogLine(code="replacement_needed", text=text)
-    return start_automatic_operation(cluster, OperationKind.REPLACE, request, why)
+    line = LogLine(code="replacement_needed", text=text)
+    return start_automatic_operation(cluster, OperationKind.REPLACE, request, line)
 
 
 def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
@@ -97,8 +101,14 @@ def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
         return False
     if _started_recently(cluster, OperationKind.FREE_SPACE, timedelta(days=days)):
         return False
-    looks = Observation.objects.filter(member__cluster=cluster).select_related("member")
-    facts = {look.member.name: look.facts for look in looks if look.member}
+    observations = Observation.objects.filter(member__cluster=cluster).select_related(
+        "member"
+    )
+    facts = {
+        observation.member.name: observation.facts
+        for observation in observations
+        if observation.member
+    }
     serving = [m.name for m in spec.peers if facts.get(m.name, {}).get("serves")]
     if len(serving) < len(spec.peers):
         return False
@@ -109,9 +119,9 @@ def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
     text = say(
         "Compaction and defragmentation are scheduled every {days} days.", days=days
     )
-    why = LogLine(code="free_space_due", text=text)
+    line = LogLine(code="free_space_due", text=text)
     return start_automatic_operation(
-        cluster, OperationKind.FREE_SPACE, {"members": members}, why
+        cluster, OperationKind.FREE_SPACE, {"members": members}, line
     )
 
 
@@ -131,21 +141,23 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
     text = say(
         "The retention period of old data has ended: {names}", names=", ".join(old)
     )
-    why = LogLine(code="clean_up_needed", text=text)
+    line = LogLine(code="clean_up_needed", text=text)
     return start_automatic_operation(
-        cluster, OperationKind.CLEAN_UP, {"volumes": old}, why
+        cluster, OperationKind.CLEAN_UP, {"volumes": old}, line
     )
 
 
 def _is_host_usable(host: str) -> bool:
-    looks = Observation.objects.filter(host__name=host)
-    return not looks.exclude(status="usable").exists()
+    observations = Observation.objects.filter(host__name=host)
+    return not observations.exclude(status="usable").exists()
 
 
-def _started_recently(cluster: Cluster, kind: OperationKind, pause: timedelta) -> bool:
+def _started_recently(
+    cluster: Cluster, kind: OperationKind, cooldown: timedelta
+) -> bool:
     """One that did not help, or failed, is not repeated immediately."""
     earlier = Operation.objects.filter(cluster=cluster, kind=kind)
-    return earlier.filter(created_at__gt=Now() - pause).exists()
+    return earlier.filter(created_at__gt=Now() - cooldown).exists()
 
 
 def _is_repair_paused(cluster: Cluster) -> bool:

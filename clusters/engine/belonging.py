@@ -26,38 +26,40 @@ def get_expected_cluster_id(cluster: Cluster, spec: ClusterSpec) -> int:
 def verify_reports(
     cluster: Cluster,
     spec: ClusterSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> CheckedReports:
     """The reports of the members, without the answers of strangers at their ports."""
-    own = {get_expected_cluster_id(cluster, spec)} - {0}
-    held = _find_occupied_ports(spec, seen, reports)
-    if held and not _has_active_operation(cluster):
-        reports = {**reports, **held}
-    heard = check_cluster_ids(spec, own, reports, running=())
-    if any(said.port_holder == PortHolder.ETCD for said in heard.reports.values()):
+    own_ids = {get_expected_cluster_id(cluster, spec)} - {0}
+    occupied = _find_occupied_ports(spec, observed, reports)
+    if occupied and not _has_active_operation(cluster):
+        reports = {**reports, **occupied}
+    verified = check_cluster_ids(spec, own_ids, reports, running=())
+    if any(
+        report.port_holder == PortHolder.ETCD for report in verified.reports.values()
+    ):
         return check_cluster_ids(
-            spec, own, reports, _find_continuously_running(cluster, spec, seen)
+            spec, own_ids, reports, _find_continuously_running(cluster, spec, observed)
         )
     if not cluster.etcd_id:
-        _store_cluster_id(cluster, spec, heard)
-    return heard
+        _store_cluster_id(cluster, spec, verified)
+    return verified
 
 
 def is_member_serving(
-    spec: ClusterSpec, member: MemberSpec, said: MemberReport
+    spec: ClusterSpec, member: MemberSpec, report: MemberReport
 ) -> bool:
     """Whether it is this cluster's member that answers reads there."""
-    if not said.serves:
+    if not report.serves:
         return False
     cluster = Cluster.objects.filter(name=spec.name).first()
     if cluster is None:
-        return is_own_report(spec, member, {spec.predicted_cluster_id()} - {0}, said)
-    own = {
+        return is_own_report(spec, member, {spec.predicted_cluster_id()} - {0}, report)
+    own_ids = {
         get_expected_cluster_id(cluster, spec),
         get_unexpected_cluster_id(cluster),
     } - {0}
-    return is_own_report(spec, member, own, said)
+    return is_own_report(spec, member, own_ids, report)
 
 
 def exclude_foreign_reports(
@@ -65,23 +67,23 @@ def exclude_foreign_reports(
 ) -> Mapping[str, MemberReport]:
     """The reports; whoever is of another cluster counts as silent."""
     cluster = Cluster.objects.filter(name=spec.name).first()
-    own = (
+    own_ids = (
         {get_expected_cluster_id(cluster, spec), get_unexpected_cluster_id(cluster)}
         - {0}
         if cluster
         else set()
     )
-    return check_cluster_ids(spec, own, reports, running=()).reports
+    return check_cluster_ids(spec, own_ids, reports, running=()).reports
 
 
 def get_unexpected_cluster_id(cluster: Cluster) -> int:
     """With which other ID all members answered at the last look; 0: with none."""
-    seen = Observation.objects.filter(cluster=cluster).first()
-    return int(seen.facts.get("found_id") or "0", 16) if seen else 0
+    observation = Observation.objects.filter(cluster=cluster).first()
+    return int(observation.facts.get("found_id") or "0", 16) if observation else 0
 
 
 def _find_occupied_ports(
-    spec: ClusterSpec, seen: ObservedCluster, reports: Mapping[str, MemberReport]
+    spec: ClusterSpec, observed: ObservedCluster, reports: Mapping[str, MemberReport]
 ) -> dict[str, MemberReport]:
     """Stopped members whose ports still accept connections.
 
@@ -89,14 +91,16 @@ def _find_occupied_ports(
     one can take as long as a timeout.
     """
     return {
-        member.name: replace(said, port_holder=PortHolder.SILENT)
+        member.name: replace(report, port_holder=PortHolder.SILENT)
         for member in spec.peers
-        for said in [reports[member.name]]
-        for there in [seen.hosts[member.host].instances.get(spec.instance(member))]
-        if there is not None
-        and there.state == RunState.EXITED
-        and said.error == NO_ANSWER
-        and said.endpoint == spec.endpoint(member)
+        for report in [reports[member.name]]
+        for instance in [
+            observed.hosts[member.host].instances.get(spec.instance(member))
+        ]
+        if instance is not None
+        and instance.state == RunState.EXITED
+        and report.error == NO_ANSWER
+        and report.endpoint == spec.endpoint(member)
     }
 
 
@@ -106,26 +110,28 @@ def _has_active_operation(cluster: Cluster) -> bool:
 
 
 def _find_continuously_running(
-    cluster: Cluster, spec: ClusterSpec, seen: ObservedCluster
+    cluster: Cluster, spec: ClusterSpec, observed: ObservedCluster
 ) -> frozenset[str]:
     """Members that have run since the last observation, so the answers are theirs: a
     member whose port is taken exits at once."""
-    looks = Observation.objects.filter(member__cluster=cluster)
-    before = dict(looks.values_list("member__name", "facts__started_at"))
+    observations = Observation.objects.filter(member__cluster=cluster)
+    before = dict(observations.values_list("member__name", "facts__started_at"))
     return frozenset(
         member.name
         for member in spec.peers
-        for there in [seen.hosts[member.host].instances.get(spec.instance(member))]
-        if there is not None
-        and there.state == RunState.RUNNING
-        and there.started_at == before.get(member.name)
+        for instance in [
+            observed.hosts[member.host].instances.get(spec.instance(member))
+        ]
+        if instance is not None
+        and instance.state == RunState.RUNNING
+        and instance.started_at == before.get(member.name)
     )
 
 
 def _store_cluster_id(
-    cluster: Cluster, spec: ClusterSpec, heard: CheckedReports
+    cluster: Cluster, spec: ClusterSpec, verified: CheckedReports
 ) -> None:
-    ids = [said.cluster_id for said in heard.reports.values() if said.serves]
+    ids = [report.cluster_id for report in verified.reports.values() if report.serves]
     if len(ids) < quorum(spec.size) or len(set(ids)) > 1 or not ids[0]:
         return
     cluster.etcd_id = as_hex(ids[0])

@@ -25,19 +25,19 @@ def run_check(check_id: uuid.UUID) -> bool:
     if check is None or not check.claim(owner, wiring.get_lease_duration()):
         return False
     spec = ClusterSpec.from_json(check.spec)
-    tools = wiring.build_backends(spec)
+    backends = wiring.build_backends(spec)
     lines: list[dict[str, object]] = []
-    for finding in _all_findings(spec, tools):
+    for finding in _all_findings(spec, backends):
         lines.append(_serialize_finding(check, finding))
         if not _update_check(check_id, owner, lines=lines):
             return False
     return _update_check(check_id, owner, lines=lines, state=CheckState.DONE)
 
 
-def _all_findings(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
+def _all_findings(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
     for host in spec.hosts:
-        yield from check_host(spec, host, tools)
-    yield from check_discovery(spec, tools)
+        yield from check_host(spec, host, backends)
+    yield from check_discovery(spec, backends)
 
 
 def _serialize_finding(check: Check, finding: Finding) -> dict[str, object]:
@@ -52,10 +52,12 @@ def _serialize_finding(check: Check, finding: Finding) -> dict[str, object]:
 
 def _subnet_may_move(check: Check) -> bool:
     """Nobody but the panel itself wrote this subnet down yet."""
-    ticket = ClusterSpec.from_json(check.spec).ticket
-    return ticket.dns == DnsKind.MANAGED and is_auto_subnet(ticket.subnet)
+    discovery_config = ClusterSpec.from_json(check.spec).ticket
+    return discovery_config.dns == DnsKind.MANAGED and is_auto_subnet(
+        discovery_config.subnet
+    )
 
 
 def _update_check(check_id: uuid.UUID, owner: str, **changes: object) -> bool:
-    mine = Check.objects.filter(pk=check_id, owner=owner, state=CheckState.RUNNING)
-    return bool(mine.update(**changes))
+    owned = Check.objects.filter(pk=check_id, owner=owner, state=CheckState.RUNNING)
+    return bool(owned.update(**changes))

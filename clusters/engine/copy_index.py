@@ -15,32 +15,32 @@ from clusters.snapshots.places import SnapshotDestination, StoredManifest
 _CLOCK_SKEW = timedelta(minutes=15)
 
 
-def unwritten_pins(place: Place) -> QuerySet[PlaceCopy]:
+def unwritten_pins(destination: Place) -> QuerySet[PlaceCopy]:
     """Copies whose snapshot was pinned or unpinned after their manifest was written."""
-    kept = place.copies.filter(snapshot__deleted_at=None, pinned__isnull=False)
-    return kept.exclude(pinned=F("snapshot__pinned"))
+    copies = destination.copies.filter(snapshot__deleted_at=None, pinned__isnull=False)
+    return copies.exclude(pinned=F("snapshot__pinned"))
 
 
 class CopyIndex:
     """The PlaceCopy rows of one place."""
 
     def __init__(
-        self, place: Place, files: SnapshotDestination, pace: Interrupter
+        self, destination: Place, files: SnapshotDestination, interrupter: Interrupter
     ) -> None:
-        self._destination = place
+        self._destination = destination
         self._files = files
-        self._interrupter = pace
+        self._interrupter = interrupter
 
     def refresh(self) -> None:
         """List the place, and read the manifests that are new or have changed."""
-        there = self._files.manifest_times()
+        remote = self._files.manifest_times()
         known = dict(self._destination.copies.values_list("snapshot__key", "pinned"))
-        for key in known.keys() - there.keys():
+        for key in known.keys() - remote.keys():
             self._destination.copies.filter(snapshot__key=key).delete()
         listed = self._destination.listed_at
-        for key in sorted(there, key=lambda key: key.rpartition("/")[2], reverse=True):
+        for key in sorted(remote, key=lambda key: key.rpartition("/")[2], reverse=True):
             self._interrupter.check()
-            has_changed = listed is None or there[key] > listed - _CLOCK_SKEW
+            has_changed = listed is None or remote[key] > listed - _CLOCK_SKEW
             if has_changed or known.get(key) is None:
                 self.read(key)
 
@@ -67,10 +67,10 @@ class CopyIndex:
         if copy.pinned is None:
             copy.is_foreign = _is_foreign(row, stored)
         pinned = stored.manifest.pinned
-        is_changed_there = pinned not in {copy.pinned, row.pinned}
-        if is_changed_there and pinned:
+        changed_remotely = pinned not in {copy.pinned, row.pinned}
+        if changed_remotely and pinned:
             rows.update(pinned=True, deleted_at=None, is_settled=False)
-        elif is_changed_there and copy.pinned and copy.is_foreign and not row.is_here:
+        elif changed_remotely and copy.pinned and copy.is_foreign and not row.is_here:
             rows.update(pinned=False, is_settled=False)  # its owner has unpinned it
         if copy.is_foreign:  # nobody has accepted the warning
             rows.update(deleted_at=None)

@@ -22,14 +22,14 @@ _POLL_SECONDS = 1.0
 _STOP_SECONDS = 10.0
 
 
-def start_sync_process(place_id: int, supervisor: int) -> None:
+def start_sync_process(destination_id: int, supervisor: int) -> None:
     """Begin a visit unless one is running. It ends with the process `supervisor`."""
     from clusters.engine import places  # not before Django is set up, see `main`
 
     reservation = f"starting-{uuid.uuid4()}"
-    if places.acquire_destination(place_id, reservation) is None:
+    if places.acquire_destination(destination_id, reservation) is None:
         return
-    arguments = (str(place_id), reservation, str(supervisor))
+    arguments = (str(destination_id), reservation, str(supervisor))
     # It keeps this working directory, because settings may hold relative paths.
     paths = filter(None, (str(_ROOT), os.environ.get("PYTHONPATH")))
     process = subprocess.Popen(  # noqa: S603 (this module)
@@ -40,7 +40,7 @@ def start_sync_process(place_id: int, supervisor: int) -> None:
     threading.Thread(target=process.wait, name="reap", daemon=True).start()
 
 
-def main(place_id: str, reservation: str, supervisor: str) -> None:
+def main(destination_id: str, reservation: str, supervisor: str) -> None:
     stop = threading.Event()
     threading.Thread(
         target=_exit_with_supervisor, args=(int(supervisor), stop), daemon=True
@@ -49,7 +49,7 @@ def main(place_id: str, reservation: str, supervisor: str) -> None:
     from clusters.engine import places, wiring
 
     places.sync_destination(
-        int(place_id), wiring.get_snapshot_catalog(), stop.is_set, reservation
+        int(destination_id), wiring.get_snapshot_catalog(), stop.is_set, reservation
     )
 
 

@@ -30,20 +30,22 @@ _READ_BACK_INTERVAL = timedelta(days=1)
 DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 
 
-def pending_uploads(place: Place) -> QuerySet[Snapshot]:
+def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
     """What the panel has and the place has not, the newest first."""
-    here = Snapshot.objects.filter(is_here=True, deleted_at=None)
-    return here.exclude(copies__place=place).order_by("-taken_at")
+    local_snapshots = Snapshot.objects.filter(is_here=True, deleted_at=None)
+    return local_snapshots.exclude(copies__place=destination).order_by("-taken_at")
 
 
-def pending_deletions(place: Place) -> QuerySet[PlaceCopy]:
-    copies = PlaceCopy.objects.filter(place=place, snapshot__deleted_at__isnull=False)
+def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
+    copies = PlaceCopy.objects.filter(
+        place=destination, snapshot__deleted_at__isnull=False
+    )
     return copies.exclude(snapshot__key__in=get_keys_in_use())
 
 
-def pending_downloads(place: Place) -> QuerySet[PlaceCopy]:
+def pending_downloads(destination: Place) -> QuerySet[PlaceCopy]:
     """What somebody needs on the panel's disk."""
-    wanted = PlaceCopy.objects.filter(place=place, snapshot__wanted_here=True)
+    wanted = PlaceCopy.objects.filter(place=destination, snapshot__wanted_here=True)
     return wanted.filter(snapshot__is_here=False, snapshot__deleted_at=None)
 
 
@@ -52,26 +54,28 @@ class SnapshotCopier:
 
     def __init__(
         self,
-        place: Place,
+        destination: Place,
         files: SnapshotDestination,
-        shelf: SnapshotCatalog,
-        pace: Interrupter,
+        catalog: SnapshotCatalog,
+        interrupter: Interrupter,
     ) -> None:
-        self._destination = place
+        self._destination = destination
         self._files = files
-        self._catalog = shelf
-        self._pace = pace
-        self.index = CopyIndex(place, files, pace)
+        self._catalog = catalog
+        self._pace = interrupter
+        self.index = CopyIndex(destination, files, interrupter)
 
     def download(self, row: Snapshot) -> None:
         """Download one snapshot, unless it arrives from another place first."""
         with _lock_folder(self._catalog.folder.data(row.key).parent):
             if not pending_downloads(self._destination).filter(snapshot=row).exists():
                 return
-            taken = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
+            manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
             self._catalog.folder.discard_partial(row.key)
-            pieces = _verify_checksum(self._files.read_chunks(row.key), taken.sha256)
-            self._catalog.folder.save(taken, self._pace.wrap(pieces), self._pace.check)
+            chunks = _verify_checksum(self._files.read_chunks(row.key), manifest.sha256)
+            self._catalog.folder.save(
+                manifest, self._pace.wrap(chunks), self._pace.check
+            )
             Snapshot.objects.filter(pk=row.pk).update(
                 is_here=True, wanted_here=False, fetched_at=timezone.now()
             )
@@ -88,8 +92,8 @@ class SnapshotCopier:
     def upload(self, row: Snapshot) -> bool:
         """Upload one snapshot; False if it was deleted meanwhile."""
         self._pace.check()
-        taken = self._catalog.folder.manifest(row.key)
-        if taken is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
+        manifest = self._catalog.folder.manifest(row.key)
+        if manifest is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
             raise BackendError(
                 say(
                     "The snapshot {name} on the panel's disk is damaged or unreadable.",
@@ -98,19 +102,19 @@ class SnapshotCopier:
                 code="snapshot_damaged",
                 advice=say("Check the permissions of its files, or delete it."),
             )
-        if taken is None:
+        if manifest is None:
             return False
         self._files.save(
-            taken, self._pace.wrap(self._read(row.key)), Installation.mark()
+            manifest, self._pace.wrap(self._read(row.key)), Installation.mark()
         )
         if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
             self._files.remove(row.key)  # it would come back as a new one
             return False
         copy, _ = PlaceCopy.objects.get_or_create(
-            place=self._destination, snapshot=row, defaults={"pinned": taken.pinned}
+            place=self._destination, snapshot=row, defaults={"pinned": manifest.pinned}
         )
         if self._needs_read_back(row):
-            self._read_back(copy, taken)
+            self._read_back(copy, manifest)
         return True
 
     def _needs_read_back(self, row: Snapshot) -> bool:
@@ -122,15 +126,17 @@ class SnapshotCopier:
         )
         return not copies.filter(snapshot__cluster_uuid=row.cluster_uuid).exists()
 
-    def _read_back(self, copy: PlaceCopy, taken: Manifest) -> None:
+    def _read_back(self, copy: PlaceCopy, manifest: Manifest) -> None:
         """A server may say yes, and keep something else."""
         try:
-            back = _verify_checksum(self._files.read_chunks(taken.key), taken.sha256)
-            for _piece in self._pace.wrap(back):
+            downloaded = _verify_checksum(
+                self._files.read_chunks(manifest.key), manifest.sha256
+            )
+            for _chunk in self._pace.wrap(downloaded):
                 pass
         except BackendError as error:
             if error.code in DAMAGED_COPY_CODES or self._destination.rejects_checksums:
-                self._files.remove(taken.key)
+                self._files.remove(manifest.key)
                 copy.delete()
             raise
         copy.compared_at = timezone.now()
@@ -139,8 +145,8 @@ class SnapshotCopier:
     def _read(self, key: str) -> Iterator[bytes]:
         path = self._catalog.folder.data(key)
         with translate_os_errors(path), path.open("rb") as file:
-            while piece := file.read(_CHUNK_BYTES):
-                yield piece
+            while chunk := file.read(_CHUNK_BYTES):
+                yield chunk
 
 
 @contextmanager
@@ -157,12 +163,12 @@ def _lock_folder(folder: Path) -> Iterator[None]:
         os.close(handle)
 
 
-def _verify_checksum(pieces: Iterable[bytes], sha256: str) -> Iterator[bytes]:
+def _verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
     """The same, and an error in the end if it was not what was copied."""
     digest = hashlib.sha256()
-    for piece in pieces:
-        digest.update(piece)
-        yield piece
+    for chunk in chunks:
+        digest.update(chunk)
+        yield chunk
     if sha256 and digest.hexdigest() != sha256:
         text = say(
             "The data read back from the destination differs from the data written."

@@ -44,8 +44,8 @@ def get_planned_spec(operation: Operation) -> ClusterSpec:
     plan = operation.plan
     if plan is None:
         raise RuntimeError("the plan is not frozen yet")
-    back = plan.get("way_back") if operation.ending else None
-    return ClusterSpec.from_json(back or plan["spec"])
+    rollback_spec = plan.get("way_back") if operation.ending else None
+    return ClusterSpec.from_json(rollback_spec or plan["spec"])
 
 
 def apply_step_result(operation: Operation, record: StepRecord) -> None:
@@ -87,14 +87,14 @@ def _save_definition(
     ]
     if record.kind == StepKind.COMMIT_DATA:
         _save_restored_identity(cluster, spec)
-        is_whole = operation.kind == OperationKind.RESTORE
-        earlier = {
+        can_undo = operation.kind == OperationKind.RESTORE
+        previous = {
             "spec": before.as_json(),
             "since": since,
             "snapshot": record.result.get("replaced", ""),
         }
         # What most members had lost is nothing to return to.
-        cluster.earlier = earlier if is_whole else None
+        cluster.earlier = previous if can_undo else None
     elif not cluster.etcd_id and before.predicted_cluster_id():
         # It comes from the first members, which may go.
         cluster.etcd_id = as_hex(before.predicted_cluster_id())
@@ -136,8 +136,8 @@ def _apply_step(
         stays = target.member(name).is_stopped
         member = replace(before.member(name), is_stopped=stays)
         return with_member(before, member)
-    asked = replace(before, named=target.named)
-    return replace(apply_step(asked, record.to_step(), record.result), named=())
+    named_spec = replace(before, named=target.named)
+    return replace(apply_step(named_spec, record.to_step(), record.result), named=())
 
 
 def _apply_options(
@@ -146,8 +146,8 @@ def _apply_options(
     """Once the last round is over."""
     if record.turn != len(target.rounds):
         return before
-    then = {name: getattr(target, name) for name in SETTINGS}
-    return replace(before, options=target.rounds[-1], **then)
+    container_settings = {name: getattr(target, name) for name in SETTINGS}
+    return replace(before, options=target.rounds[-1], **container_settings)
 
 
 def _apply_version(
@@ -182,15 +182,17 @@ def _save_member(
     operation: Operation, cluster: Cluster, before: MemberSpec, spec: ClusterSpec
 ) -> None:
     rows = Member.objects.filter(cluster=cluster, name=before.name)
-    now = next((m for m in spec.members if m.name == before.name), None)
-    if now is None:
+    after = next((m for m in spec.members if m.name == before.name), None)
+    if after is None:
         rows.delete()
-    elif now != before:
-        changed: dict[str, Any] = {name: getattr(now, name) for name in _MEMBER_FIELDS}
-        if now.is_stopped != before.is_stopped:
+    elif after != before:
+        changed: dict[str, Any] = {
+            name: getattr(after, name) for name in _MEMBER_FIELDS
+        }
+        if after.is_stopped != before.is_stopped:
             changed["stopped_by"] = operation.actor_name
-            changed["stopped_at"] = timezone.now() if now.is_stopped else None
-        rows.update(**changed, **_get_location_fields(now))
+            changed["stopped_at"] = timezone.now() if after.is_stopped else None
+        rows.update(**changed, **_get_location_fields(after))
 
 
 def _get_location_fields(member: MemberSpec) -> dict[str, Any]:

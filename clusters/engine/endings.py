@@ -70,7 +70,7 @@ class RollbackPlan:
 def apply_next_move(
     journal: Journal,
     problem: Failed | None,
-    heard: Mapping[str, MemberReport],
+    reports: Mapping[str, MemberReport],
     *,
     is_complete: bool,
 ) -> bool:
@@ -81,13 +81,15 @@ def apply_next_move(
     operation = journal.operation
     is_blocked = problem is not None and problem.code == WRITES_BLOCKED
     if (is_complete or is_blocked) and not operation.ending:
-        _observe(operation, heard)
+        _observe(operation, reports)
     move = _decide(journal, problem, is_complete=is_complete)
-    way_back: RollbackPlan | None = None
-    while isinstance(move, RollBack) and (way_back is None or way_back.to != move.to):
+    rollback_plan: RollbackPlan | None = None
+    while isinstance(move, RollBack) and (
+        rollback_plan is None or rollback_plan.to != move.to
+    ):
         # Hosts are asked while nothing is locked; then it is decided once more.
-        way_back = replace(_plan_rollback(operation, move.to), to=move.to)
-        move = _decide(journal, problem, way_back, is_complete=is_complete)
+        rollback_plan = replace(_plan_rollback(operation, move.to), to=move.to)
+        move = _decide(journal, problem, rollback_plan, is_complete=is_complete)
     return not isinstance(move, End | Pause)
 
 
@@ -125,13 +127,13 @@ def end_incompatible_plan(journal: Journal) -> None:
 def end_outdated(journal: Journal, problem: Failed) -> None:
     """The definition is outdated, so the operation neither continues nor rolls back."""
 
-    def entry_of(row: Operation) -> JournalEntry:
+    def build_entry(row: Operation) -> JournalEntry:
         state = (
             OperationState.NEEDS_OPERATOR if row.touched else OperationState.REJECTED
         )
         return _build_end_entry(row, state, problem)
 
-    journal.decide(entry_of)
+    journal.decide(build_entry)
     _observe(journal.operation, {})
 
 
@@ -150,14 +152,14 @@ def _abort(journal: Journal, state: OperationState, problem: Failed) -> None:
     journal.decide(partial(_build_end_entry, state=state, problem=problem))
 
 
-def _observe(operation: Operation, heard: Mapping[str, MemberReport]) -> None:
+def _observe(operation: Operation, reports: Mapping[str, MemberReport]) -> None:
     """Pages show the new state as soon as they show the end."""
     # The steps may have changed its definition, or removed it.
     before = operation.cluster
     cluster = before and Cluster.objects.filter(pk=before.pk).first()
     if cluster is None:
         return
-    watch.observe_cluster(cluster, heard)
+    watch.observe_cluster(cluster, reports)
     if cluster.serves:
         watch_stores.observe_store(cluster.store.pk)
 
@@ -165,25 +167,27 @@ def _observe(operation: Operation, heard: Mapping[str, MemberReport]) -> None:
 def _decide(
     journal: Journal,
     problem: Failed | None,
-    way_back: RollbackPlan | None = None,
+    rollback_plan: RollbackPlan | None = None,
     *,
     is_complete: bool,
 ) -> Transition:
     move: Transition = Continue()
 
-    def entry_of(row: Operation) -> JournalEntry | None:
+    def build_entry(row: Operation) -> JournalEntry | None:
         nonlocal move
         move = decide_transition(_build_status(row), problem, is_complete=is_complete)
         match move:
-            case End(state, why):
-                return _build_end_entry(row, OperationState(state), why)
-            case Pause(why):
-                return _build_pause_entry(row, why)
-            case RollBack(to, why) if way_back is not None and way_back.to == to:
-                return _build_rollback_entry(row, to, why, way_back)
+            case End(state, reason):
+                return _build_end_entry(row, OperationState(state), reason)
+            case Pause(reason):
+                return _build_pause_entry(row, reason)
+            case RollBack(to, reason) if (
+                rollback_plan is not None and rollback_plan.to == to
+            ):
+                return _build_rollback_entry(row, to, reason, rollback_plan)
         return None
 
-    journal.decide(entry_of)
+    journal.decide(build_entry)
     return move
 
 
@@ -219,12 +223,12 @@ def _build_end_entry(
     row: Operation, state: OperationState, problem: Failed | None
 ) -> JournalEntry:
     if problem is not None:
-        why, changes = problem.why, failure_fields(problem)
+        reason, changes = problem.why, failure_fields(problem)
     elif state == OperationState.SUCCEEDED:
-        why = row.rules.success or summarize_repair(row)
-        changes = {"explanation": why.as_json()}
+        reason = row.rules.success or summarize_repair(row)
+        changes = {"explanation": reason.as_json()}
     else:  # after a rollback: what caused it stays
-        why, changes = Text.from_json(row.explanation), {}
+        reason, changes = Text.from_json(row.explanation), {}
 
     def close() -> None:
         if problem is not None and problem.code in {"poison", "internal_error"}:
@@ -235,7 +239,7 @@ def _build_end_entry(
         release_unused_ports(row)
 
     ended = {"owner": "", "lease_until": None, "finished_at": Now()}
-    line = log_lines.operation_ended(row, state, why)
+    line = log_lines.operation_ended(row, state, reason)
     return JournalEntry(
         line=line, changes={"state": state, **ended, **changes}, body=close
     )
@@ -247,20 +251,20 @@ def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
     A member that did not come back has a failed step, from which a person lets it go
     on. One that was taken back is as it was before its turn.
     """
-    course = get_rolling_progress(row)
+    progress = get_rolling_progress(row)
     changes: dict[str, Any] = failure_fields(problem) if problem else {}
-    if row.ending and problem is None and course.latest:
-        name = course.latest.member
+    if row.ending and problem is None and progress.latest:
+        name = progress.latest.member
         changes["advice"] = say(
             "{name} was rolled back to its previous state.", name=name
         ).as_json()
 
-    def rest() -> None:
+    def reset_steps() -> None:
         row.steps.filter(rollback=True).delete()
         if problem is not None:
             _mark_last_step_failed(row, problem)
-        elif row.ending and course.latest:
-            reset_turn(row, course.latest)
+        elif row.ending and progress.latest:
+            reset_turn(row, progress.latest)
 
     changes |= {
         "paused_at": Now(),
@@ -272,7 +276,7 @@ def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
         "lease_until": None,
     }
     return JournalEntry(
-        line=log_lines.operation_paused(row, problem), changes=changes, body=rest
+        line=log_lines.operation_paused(row, problem), changes=changes, body=reset_steps
     )
 
 
@@ -287,7 +291,7 @@ def _mark_last_step_failed(row: Operation, problem: Failed) -> None:
 
 
 def _build_rollback_entry(
-    row: Operation, ending: EndState, problem: Failed, way_back: RollbackPlan
+    row: Operation, ending: EndState, problem: Failed, rollback_plan: RollbackPlan
 ) -> JournalEntry:
     """Begin the rollback that leads to `ending`; what was open is cancelled, unless it
     is to go on some day."""
@@ -299,18 +303,18 @@ def _build_rollback_entry(
         first = StepRecord.objects.filter(operation=row).count()
         StepRecord.objects.bulk_create(
             StepRecord.of(row, number, step, rollback=True)
-            for number, step in enumerate(way_back.steps, first)
+            for number, step in enumerate(rollback_plan.steps, first)
         )
 
-    if way_back.advice:
-        problem = replace(problem, advice=way_back.advice)
+    if rollback_plan.advice:
+        problem = replace(problem, advice=rollback_plan.advice)
     deadline = Now() + ROLLBACK_DEADLINE
     changes = {"ending": ending, "deadline": deadline, **failure_fields(problem)}
-    if way_back.spec is not None:
+    if rollback_plan.spec is not None:
         changes["plan"] = {
             **(row.plan or {}),
-            "way_back": way_back.spec.as_json(),
-            "way_back_images": dict(way_back.images),
+            "way_back": rollback_plan.spec.as_json(),
+            "way_back_images": dict(rollback_plan.images),
         }
     line = log_lines.rollback_started(ending, problem.why)
     return JournalEntry(line=line, changes=changes, body=replan)
@@ -319,9 +323,9 @@ def _build_rollback_entry(
 def _plan_rollback(operation: Operation, to: EndState) -> RollbackPlan:
     rules = operation.rules.rollback
     if rules and operation.cluster is not None:
-        now, planned = operation.cluster.to_spec(), get_planned_spec(operation)
-        tools = wiring.build_backends(now)
-        if is_upgrade_irreversible(now, planned, tools):
+        current, planned = operation.cluster.to_spec(), get_planned_spec(operation)
+        backends = wiring.build_backends(current)
+        if is_upgrade_irreversible(current, planned, backends):
             advice = say(
                 "All members already run etcd {version}, so they cannot be rolled "
                 "back.",
@@ -334,12 +338,14 @@ def _plan_rollback(operation: Operation, to: EndState) -> RollbackPlan:
                 "The pre-restore data is also kept: see the cluster's snapshots."
             )
             return RollbackPlan(plan_keep_restored(planned), planned, advice=advice)
-        spec = rules.target(now, planned, _get_stopped_members(operation))
+        spec = rules.target(current, planned, _get_stopped_members(operation))
         latest = get_rolling_progress(operation).latest
         if to == EndState.PAUSED and rules.turn_target and latest:
-            spec = rules.turn_target(now, planned, latest)
-        seen = inspect_hosts(spec, tools)
-        return RollbackPlan(rules.planner(spec, seen), spec, get_pinned_images(seen))
+            spec = rules.turn_target(current, planned, latest)
+        observed = inspect_hosts(spec, backends)
+        return RollbackPlan(
+            rules.planner(spec, observed), spec, get_pinned_images(observed)
+        )
     if operation.plan is None or not (operation.touched or _may_hold_data(operation)):
         cause = say("nothing was created; only the configuration is removed")
         forget = Step(

@@ -12,12 +12,14 @@ from clusters.engine.job import Job
 def ensure_etcdutl(job: Job, host: str) -> str:
     """The image that has the tool; empty on a process host, which uses its newest."""
     spec = job.spec
-    least = FIRST_WITH_BUMP if spec.raises_revision else FIRST_ETCDUTL
-    own = Version.parse(spec.version)
-    if spec.capabilities.images and (own is None or own >= least):
+    minimum = FIRST_WITH_BUMP if spec.raises_revision else FIRST_ETCDUTL
+    cluster_version = Version.parse(spec.version)
+    if spec.capabilities.images and (
+        cluster_version is None or cluster_version >= minimum
+    ):
         return job.images.get(host) or ensure_image(job, host, spec.version, spec.image)
     present = map(known_version, job.backends.drivers[host].etcdutl_versions())
-    suitable = [version for version in present if version and version >= least]
+    suitable = [version for version in present if version and version >= minimum]
     if suitable:
         image = ensure_image(job, host, str(max(suitable)))
     else:
@@ -42,11 +44,11 @@ def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
 def _download(job: Job, host: str) -> str:
     """Try each release line: a mirror may carry only some of them."""
     errors = []
-    for line in sorted(
+    for minor in sorted(
         line for line in MINOR_RELEASES if line >= FIRST_WITH_BUMP.major_minor
     ):
         try:
-            return ensure_image(job, host, str(MINOR_RELEASES[line].newest))
+            return ensure_image(job, host, str(MINOR_RELEASES[minor].newest))
         except BackendError as error:
             if job.stop() or not job.backends.drivers[host].facts().usable:
                 raise

@@ -112,15 +112,15 @@ def execute_step(job: Job) -> Outcome:
 
 
 def _attempt(handler: StepHandler, job: Job) -> Outcome:
-    seen = handler.observe(job)
-    outcome = handler.evaluate(job, seen)
+    observed = handler.observe(job)
+    outcome = handler.evaluate(job, observed)
     if outcome is not None:
         return outcome
     # The border is before the fence: whoever slept there past its lease is stopped.
     failpoints.trigger_failpoint(job.step.kind, "before_call")
     job.guard()
     with fenced(job.guard):
-        error = _apply(handler, job, seen)
+        error = _apply(handler, job, observed)
     failpoints.trigger_failpoint(job.step.kind, "after_call")
     outcome = handler.verify(job, handler.observe(job))
     if outcome is not None:
@@ -130,9 +130,9 @@ def _attempt(handler: StepHandler, job: Job) -> Outcome:
     return NotYet(why=say("not visible on the host yet"), retry_in=_MIN_RETRY_SECONDS)
 
 
-def _apply(handler: StepHandler, job: Job, seen: Any) -> BackendError | None:
+def _apply(handler: StepHandler, job: Job, observed: Any) -> BackendError | None:
     try:
-        handler.apply(job, seen)
+        handler.apply(job, observed)
     except Unavailable:
         raise
     except BackendError as error:

@@ -41,9 +41,9 @@ class InjectedError(RuntimeError):
     """What a failpoint of mode `raise` raises: a bug, as far as the engine knows."""
 
 
-def _parse(written: str) -> dict[str, str]:
-    pairs = (entry.partition("=") for entry in written.split(";") if entry)
-    return {place.strip(): mode.strip() for place, _, mode in pairs}
+def _parse(setting: str) -> dict[str, str]:
+    pairs = (entry.partition("=") for entry in setting.split(";") if entry)
+    return {name.strip(): mode.strip() for name, _, mode in pairs}
 
 
 _ARMED = _parse(os.environ.get("ETCDPANEL_FAILPOINTS", ""))
@@ -55,23 +55,23 @@ class HasStepKind(Protocol):
     kind: str
 
 
-def trigger_failpoints(steps: Iterable[HasStepKind], border: str) -> None:
+def trigger_failpoints(steps: Iterable[HasStepKind], boundary: str) -> None:
     """Pass a border that several steps pass together."""
     for step in steps:
-        trigger_failpoint(step.kind, border)
+        trigger_failpoint(step.kind, boundary)
 
 
-def trigger_failpoint(kind: str, border: str) -> None:
+def trigger_failpoint(kind: str, boundary: str) -> None:
     """Pass a step border; break here when a test asked for it."""
-    place = f"{kind}.{border}"
-    armed = _ARMED.get(place)
+    name = f"{kind}.{boundary}"
+    armed = _ARMED.get(name)
     if armed is None:
         return
-    how, _, file = armed.partition("@")
-    is_mine = _claim_file(file) if file else _ARMED.pop(place, None) is not None
-    if not is_mine:
+    action, _, file = armed.partition("@")
+    should_fire = _claim_file(file) if file else _ARMED.pop(name, None) is not None
+    if not should_fire:
         return
-    mode, _, detail = how.partition(":")
+    mode, _, detail = action.partition(":")
     MODES[mode](detail)
 
 
@@ -84,8 +84,8 @@ def _claim_file(file: str) -> bool:
     return True
 
 
-def _kill(whom: str) -> None:
-    os.kill(0 if whom == "group" else os.getpid(), signal.SIGKILL)
+def _kill(target: str) -> None:
+    os.kill(0 if target == "group" else os.getpid(), signal.SIGKILL)
 
 
 def _raise(_: str) -> None:
@@ -111,15 +111,15 @@ def _database(seconds: str) -> None:
 
 
 def _end_sessions() -> None:
-    wire = connection.copy()
+    db = connection.copy()
     try:
-        with wire.cursor() as cursor:
+        with db.cursor() as cursor:
             cursor.execute(
                 "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                 " WHERE datname = current_database() AND pid <> pg_backend_pid()"
             )
     finally:
-        wire.close()
+        db.close()
 
 
 def _lock(path: str, seconds: float) -> None:

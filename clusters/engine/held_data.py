@@ -25,32 +25,37 @@ from clusters.models.operation import OperationKind, OperationState
 
 
 def inspect_volume_data(
-    cluster: Cluster, spec: ClusterSpec, tools: Backends, seen: ObservedCluster
+    cluster: Cluster, spec: ClusterSpec, backends: Backends, observed: ObservedCluster
 ) -> ObservedCluster:
     """The same, with whether the volumes hold data; nothing is said of it before the
     cluster has formed, for then there need not be any."""
     volumes = {
-        name: dict(_inspect_volumes(spec, host, tools.drivers[name]))
-        for name, host in seen.hosts.items()
+        name: dict(_inspect_volumes(spec, host, backends.drivers[name]))
+        for name, host in observed.hosts.items()
     }
     is_any_empty = any(
-        v.holds_data is False for on in volumes.values() for v in on.values()
+        v.holds_data is False
+        for host_volumes in volumes.values()
+        for v in host_volumes.values()
     )
     if is_any_empty and not has_formed(cluster):
         volumes = {
-            name: {key: replace(volume, holds_data=None) for key, volume in on.items()}
-            for name, on in volumes.items()
+            name: {
+                key: replace(volume, holds_data=None)
+                for key, volume in host_volumes.items()
+            }
+            for name, host_volumes in volumes.items()
         }
-    hosts = {n: replace(host, volumes=volumes[n]) for n, host in seen.hosts.items()}
-    return replace(seen, hosts=hosts)
+    hosts = {n: replace(host, volumes=volumes[n]) for n, host in observed.hosts.items()}
+    return replace(observed, hosts=hosts)
 
 
 def has_formed(cluster: Cluster) -> bool:
     """Also true if only the write check of its create failed."""
-    made = Operation.objects.filter(cluster=cluster, kind=OperationKind.CREATE)
+    creates = Operation.objects.filter(cluster=cluster, kind=OperationKind.CREATE)
     return (
         bool(cluster.adopted)
-        or made.filter(
+        or creates.filter(
             Q(state=OperationState.SUCCEEDED) | Q(code=WRITES_BLOCKED)
         ).exists()
     )
@@ -64,8 +69,14 @@ def _inspect_volumes(
         if volume is None:
             continue
         instance = host.instances.get(spec.instance(member))
-        is_asked = not spec.capabilities.readable_volumes and member.role != Role.PROXY
-        if is_asked and instance is not None and instance.state != RunState.RUNNING:
+        needs_container = (
+            not spec.capabilities.readable_volumes and member.role != Role.PROXY
+        )
+        if (
+            needs_container
+            and instance is not None
+            and instance.state != RunState.RUNNING
+        ):
             volume = _inspect_volume(volume, driver, instance.id)
         yield volume.name, volume
 

@@ -35,8 +35,10 @@ class Inventory:
             self._list(host, is_required=host.name == required)
         defined = {self.spec.volume(member) for member in self.spec.members}
         defined |= {old.volume for old in self.spec.old_data}
-        others = [seen for _, seen in self._volumes if seen.name not in defined]
-        instances = [seen for _, seen in self.instances]
+        others = [
+            observed for _, observed in self._volumes if observed.name not in defined
+        ]
+        instances = [observed for _, observed in self.instances]
         self.unrecorded = provenance.find_unrecorded(cluster, [*instances, *others])
 
     @property
@@ -47,13 +49,13 @@ class Inventory:
     def inspect(self) -> FoundResources:
         """Read the settings of every instance, and probe those that run."""
         members = {}
-        for host, seen in sorted(self.instances, key=self._precedence):
-            is_recorded = seen.id not in self.unrecorded
-            if is_recorded and not self._is_defined_on(host, seen.member):
+        for host, observed in sorted(self.instances, key=self._precedence):
+            is_recorded = observed.id not in self.unrecorded
+            if is_recorded and not self._is_defined_on(host, observed.member):
                 continue  # a former member on a host that was down
-            config = self._driver(host).instance_config(seen.id)
-            members[seen.member] = FoundMember(
-                host=host, instance=seen, config=config, is_recorded=is_recorded
+            config = self._driver(host).instance_config(observed.id)
+            members[observed.member] = FoundMember(
+                host=host, instance=observed, config=config, is_recorded=is_recorded
             )
         return FoundResources(
             members={name: self._probe(one) for name, one in members.items()},
@@ -65,27 +67,31 @@ class Inventory:
         observation = getattr(host, "observation", None)
         if observation and observation.status != "usable" and not is_required:
             return
-        driver, mark, name = (
+        driver, installation, name = (
             wiring.driver_for(host),
             Installation.mark(),
             self.spec.name,
         )
         try:
-            instances, volumes = driver.find_all(mark), driver.find_volumes(mark)
+            instances, volumes = (
+                driver.find_all(installation),
+                driver.find_volumes(installation),
+            )
         except BackendError:
             if is_required:
                 raise
             return
         self._hosts[host.name] = host
         self.instances += [
-            (host.name, seen)
-            for seen in instances
-            if seen.belongs_to(mark, name) and seen.member
+            (host.name, observed)
+            for observed in instances
+            if observed.belongs_to(installation, name) and observed.member
         ]
         self._volumes += [
-            (host.name, seen)
-            for seen in volumes
-            if seen.belongs_to(mark, name) and member_of_volume(name, seen.name)
+            (host.name, observed)
+            for observed in volumes
+            if observed.belongs_to(installation, name)
+            and member_of_volume(name, observed.name)
         ]
 
     def _driver(self, host: str) -> Driver:
@@ -96,9 +102,9 @@ class Inventory:
 
     def _precedence(self, found: tuple[str, ObservedInstance]) -> tuple[bool, ...]:
         """A member is found twice if it moved, or if two hosts are one engine."""
-        host, seen = found
-        is_defined = self._is_defined_on(host, seen.member)
-        return seen.id in self.unrecorded, is_defined, host in self.spec.hosts
+        host, observed = found
+        is_defined = self._is_defined_on(host, observed.member)
+        return observed.id in self.unrecorded, is_defined, host in self.spec.hosts
 
     def _found_volumes(
         self, members: dict[str, FoundMember]
@@ -107,12 +113,15 @@ class Inventory:
         hosts = {member.name: member.host for member in self.spec.members}
         hosts |= {name: member.host for name, member in members.items()}
         found: dict[str, FoundVolume] = {}
-        for host, seen in self._volumes:
-            member = member_of_volume(self.spec.name, seen.name)
-            if seen.name not in found or hosts.get(member) == host:
-                is_recorded = seen.id not in self.unrecorded
-                found[seen.name] = FoundVolume(
-                    host=host, name=seen.name, member=member, is_recorded=is_recorded
+        for host, observed in self._volumes:
+            member = member_of_volume(self.spec.name, observed.name)
+            if observed.name not in found or hosts.get(member) == host:
+                is_recorded = observed.id not in self.unrecorded
+                found[observed.name] = FoundVolume(
+                    host=host,
+                    name=observed.name,
+                    member=member,
+                    is_recorded=is_recorded,
                 )
         return tuple(found.values())
 

@@ -101,6 +101,6 @@ class Job:
             fence=self.fence,
         )
 
-    def owns(self, seen: ObservedObject) -> bool:
+    def owns(self, observed: ObservedObject) -> bool:
         """Whether a thing is this cluster's, and no later claim has made it."""
-        return seen.belongs_to(self.backends.installation, self.spec.name)
+        return observed.belongs_to(self.backends.installation, self.spec.name)

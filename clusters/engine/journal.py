@@ -119,13 +119,13 @@ class Journal:
         plan: dict[str, Any],
         records: Sequence[StepRecord],
         deadline: timedelta,
-        settle: Callable[[], None],
+        save_definition: Callable[[], None],
     ) -> None:
         """Store the plan before the first side effect, together with what it decided
         for the definition. A worker that lost its lease changes neither."""
 
         def body() -> None:
-            settle()
+            save_definition()
             StepRecord.objects.bulk_create(records)
 
         self.operation.plan = plan
@@ -171,8 +171,8 @@ class Journal:
                 definition.apply_step_result(self.operation, record)
 
         # Steps succeeded, so whatever crashed earlier workers is over.
-        settled = {"crashes": 0} if done else {}
-        self.write(lines, body, **settled)
+        reset = {"crashes": 0} if done else {}
+        self.write(lines, body, **reset)
         if any(record.kind == StepKind.FORGET_CLUSTER for record in done):
             self.operation.cluster = None
 
@@ -181,28 +181,28 @@ class Journal:
         self.write(body=lambda: _update(records, ["progress"]))
         wakeup.notify_new_lines(str(self.operation.pk))
 
-    def decide(self, entry_of: Callable[[Operation], JournalEntry | None]) -> None:
-        """Write what `entry_of` makes of the operation's row.
+    def decide(self, build_entry: Callable[[Operation], JournalEntry | None]) -> None:
+        """Write what `build_entry` makes of the operation's row.
 
         The row is locked meanwhile: nobody changes the operation, or asks for another
         end, between the decision and the commit.
         """
-        told = False
+        logged = False
 
         def body() -> None:
-            nonlocal told
-            mine = Operation.objects.filter(pk=self.operation.pk)
-            row = mine.get()
-            entry = entry_of(row)
+            nonlocal logged
+            owned = Operation.objects.filter(pk=self.operation.pk)
+            row = owned.get()
+            entry = build_entry(row)
             if entry is None:
                 return
-            told, number = True, row.last_event + 1
-            mine.update(last_event=number, **entry.changes)
+            logged, number = True, row.last_event + 1
+            owned.update(last_event=number, **entry.changes)
             Event.write(row.pk, number, [entry.line])
             entry.body()
 
         self.write(body=body)
-        if told:
+        if logged:
             wakeup.notify_new_lines(str(self.operation.pk))
 
     def park(self, retry_in: float) -> None:
@@ -224,13 +224,13 @@ class Journal:
 
 def retry_on_database_error(write: Callable[[], _Result]) -> _Result:
     """Run a transaction, waiting for a database that is away for a while."""
-    give_up = time.monotonic() + DATABASE_RETRY_SECONDS
+    deadline = time.monotonic() + DATABASE_RETRY_SECONDS
     pause = 0.05
     while True:
         try:
             return write()
         except (OperationalError, InterfaceError) as error:
-            if time.monotonic() > give_up:
+            if time.monotonic() > deadline:
                 raise
             log.warning("The database did not answer: %s", error)
             close_old_connections()
@@ -254,16 +254,16 @@ def failure_fields(problem: Failed) -> dict[str, Any]:
 
 def load_failure(record: StepRecord) -> Failed:
     """Why a step failed, for the worker that continues after a crash."""
-    kept = record.result
+    result = record.result
     return Failed(
-        code=kept.get("code", ""),
-        why=Text.from_json(kept.get("explanation") or record.message),
-        advice=Text.from_json(kept.get("advice")),
+        code=result.get("code", ""),
+        why=Text.from_json(result.get("explanation") or record.message),
+        advice=Text.from_json(result.get("advice")),
         evidence=tuple(
             line if isinstance(line, str) else Text.from_json(line)
-            for line in kept.get("evidence", ())
+            for line in result.get("evidence", ())
         ),
-        remedy=kept.get("remedy", ""),
+        remedy=result.get("remedy", ""),
     )
 
 

@@ -18,7 +18,7 @@ from clusters.models.room import (
 _CAPPED_WARNING_SECONDS = 24 * 3600
 
 
-def apply_retention(clusters: SnapshotsByCluster, most_bytes: int) -> None:
+def apply_retention(clusters: SnapshotsByCluster, max_bytes: int) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
@@ -31,28 +31,31 @@ def apply_retention(clusters: SnapshotsByCluster, most_bytes: int) -> None:
             clusters.get(str(row.pk), ()), row.rule, now.timestamp()
         )
     }
-    left = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
-    exempt = left.keys() - get_capped_clusters()
+    remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
+    exempt = remaining.keys() - get_capped_clusters()
     over = {
-        one.key for one in select_over_cap(left, most_bytes, now.timestamp(), exempt)
+        one.key
+        for one in select_over_cap(remaining, max_bytes, now.timestamp(), exempt)
     }
     copies = PlaceCopy.objects.filter(snapshot__key__in=over)
     copied = set(copies.values_list("snapshot__key", flat=True))
     lost = over - copied
     rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
     rows.filter(key__in=copied).update(is_here=False, is_settled=False)
-    own = rows.exclude(copies__is_foreign=True)  # another panel decides on those
-    own.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
-    capped = [c for c in left if any(one.key in lost for one in left[c])]
-    _record_warnings(_find_full_clusters(SnapshotCapacity(left, most_bytes)), capped)
+    deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
+    deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
+    capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
+    _record_warnings(
+        _find_full_clusters(SnapshotCapacity(remaining, max_bytes)), capped
+    )
 
 
-def _find_full_clusters(room: SnapshotCapacity) -> list[str]:
+def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:
     clusters = Cluster.objects.filter(serves="")
     return [
         str(pk)
         for pk, size in clusters.values_list("pk", "observation__facts__db_size")
-        if room.for_next(str(pk), SnapshotReason.SCHEDULED) < (size or 1)
+        if capacity.for_next(str(pk), SnapshotReason.SCHEDULED) < (size or 1)
     ]
 
 

@@ -34,24 +34,26 @@ def remove_stale_members(host: Host, driver: Driver) -> None:
 
 
 def _find_stale_names(spec: ClusterSpec, host: str) -> Iterator[str]:
-    here = {member.name for member in spec.on(host)}
+    current = {member.name for member in spec.on(host)}
     old = dict.fromkeys(old.member for old in spec.old_data if old.host == host)
-    return (name for name in old if name not in here)
+    return (name for name in old if name not in current)
 
 
 def _remove_instance(
     cluster: Cluster, spec: ClusterSpec, name: str, driver: Driver
 ) -> None:
     """By its ID: what an operation makes meanwhile has another one."""
-    seen = driver.find_instance(instance_name(spec.name, name))
-    if seen is None or not seen.belongs_to(Installation.mark(), spec.name):
+    instance = driver.find_instance(instance_name(spec.name, name))
+    if instance is None or not instance.belongs_to(Installation.mark(), spec.name):
         return
-    if seen.id == _get_current_instance_id(spec, name) or _may_be_relocating(cluster):
+    if instance.id == _get_current_instance_id(spec, name) or _may_be_relocating(
+        cluster
+    ):
         return
-    if provenance.find_unrecorded(cluster, [seen]):
+    if provenance.find_unrecorded(cluster, [instance]):
         return  # a newer member that this database does not know
-    driver.remove_instance(seen.id)
-    log.warning("The old member %s was ended: its cluster went on.", seen.name)
+    driver.remove_instance(instance.id)
+    log.warning("The old member %s was ended: its cluster went on.", instance.name)
 
 
 def _get_current_instance_id(spec: ClusterSpec, name: str) -> str:
@@ -60,8 +62,8 @@ def _get_current_instance_id(spec: ClusterSpec, name: str) -> str:
     if member is None:
         return ""
     host = Host.objects.get(name=member.host)
-    seen = wiring.driver_for(host).find_instance(spec.instance(member))
-    return seen.id if seen else ""
+    instance = wiring.driver_for(host).find_instance(spec.instance(member))
+    return instance.id if instance else ""
 
 
 def _may_be_relocating(cluster: Cluster) -> bool:

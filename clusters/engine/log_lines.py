@@ -46,16 +46,16 @@ def step_failed(record: StepRecord, outcome: Failed) -> LogLine:
 
 
 def operation_paused(operation: Operation, problem: Failed | None) -> LogLine:
-    how_far = operation.rules.describe_progress(get_rolling_progress(operation))
-    text = say("Paused. {how_far}", how_far=how_far)
+    progress = operation.rules.describe_progress(get_rolling_progress(operation))
+    text = say("Paused. {how_far}", how_far=progress)
     if problem is None:
         return LogLine(code="paused", text=text)
     text = say("Paused: {why}", why=problem.why)
     return LogLine(code="paused", level=LogLevel.WARN, text=text)
 
 
-def rollback_started(ending: str, why: Text) -> LogLine:
-    text = say("Rolling back: {why}", why=why)
+def rollback_started(ending: str, reason: Text) -> LogLine:
+    text = say("Rolling back: {why}", why=reason)
     return LogLine(
         code="roll_back", level=LogLevel.WARN, text=text, data={"ending": ending}
     )
@@ -69,15 +69,19 @@ def too_late_to_cancel() -> LogLine:
     return LogLine(code="too_late_to_cancel", level=LogLevel.WARN, text=text)
 
 
-def operation_ended(operation: Operation, state: OperationState, why: Text) -> LogLine:
-    good = state == OperationState.SUCCEEDED
-    what = say(
+def operation_ended(
+    operation: Operation, state: OperationState, reason: Text
+) -> LogLine:
+    succeeded = state == OperationState.SUCCEEDED
+    subject = say(
         "{kind} of {cluster}", kind=operation.kind, cluster=operation.cluster_name
     )
-    text = say("{what}: {state}.", what=what, state=state.value)
-    if why:
-        text = say("{what}: {state}. {why}", what=what, state=state.value, why=why)
-    level = LogLevel.INFO if good else LogLevel.ERROR
+    text = say("{what}: {state}.", what=subject, state=state.value)
+    if reason:
+        text = say(
+            "{what}: {state}. {why}", what=subject, state=state.value, why=reason
+        )
+    level = LogLevel.INFO if succeeded else LogLevel.ERROR
     return LogLine(code=f"operation_{state.value}", level=level, text=text)
 
 

@@ -24,19 +24,19 @@ _MESSAGE_GRACE_PERIOD = timedelta(seconds=1)
 def get_pending_credential_tests() -> list[uuid.UUID]:
     """Trials whose message was lost; those that nobody waits for any more go."""
     LoginTrial.objects.filter(created_at__lt=Now() - LIFETIME).delete()
-    asked = LoginTrial.objects.filter(state=CredentialTestState.ASKED)
-    late = asked.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
+    pending = LoginTrial.objects.filter(state=CredentialTestState.ASKED)
+    late = pending.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
     return list(late.values_list("pk", flat=True))
 
 
 def run_credential_test(trial_id: uuid.UUID) -> None:
     """Try a login, and keep it only if etcd takes it; doing it twice is harmless."""
     rows = LoginTrial.objects.select_related("cluster")
-    trial = rows.filter(pk=trial_id, state=CredentialTestState.ASKED).first()
-    if trial is None:
+    attempt = rows.filter(pk=trial_id, state=CredentialTestState.ASKED).first()
+    if attempt is None:
         return
     try:
-        _authenticate(trial.cluster.to_spec(), trial.login)
+        _authenticate(attempt.cluster.to_spec(), attempt.login)
     except BackendError as error:
         problem = {
             "code": error.code,
@@ -44,22 +44,22 @@ def run_credential_test(trial_id: uuid.UUID) -> None:
             "advice": error.advice.as_json(),
             "is_away": isinstance(error, Unavailable),
         }
-        trial.end(CredentialTestState.REFUSED, problem)
+        attempt.end(CredentialTestState.REFUSED, problem)
         return
     with transaction.atomic():
-        if trial.end(CredentialTestState.KEPT):
-            own = Cluster.objects.filter(pk=trial.cluster_id)
-            own.update(sealed_login=trial.sealed_login)
+        if attempt.end(CredentialTestState.KEPT):
+            clusters = Cluster.objects.filter(pk=attempt.cluster_id)
+            clusters.update(sealed_login=attempt.sealed_login)
 
 
 def _authenticate(spec: ClusterSpec, login: EtcdLogin) -> None:
-    tools = wiring.build_backends(spec)
-    reports = exclude_foreign_reports(spec, probe_members(spec, tools))
-    there = [m for m in spec.voters if reports[m.name].reachable]
-    if not there:
+    backends = wiring.build_backends(spec)
+    reports = exclude_foreign_reports(spec, probe_members(spec, backends))
+    reachable = [m for m in spec.voters if reports[m.name].reachable]
+    if not reachable:
         text = say("No member of {name} answers.", name=spec.name)
         raise Unavailable(text, code="no_member")
-    serving = [member for member in there if reports[member.name].serves]
+    serving = [member for member in reachable if reports[member.name].serves]
     if not serving:
         raise no_quorum_auth_error()
-    tools.etcd(spec).try_login(serving[0].name, login)
+    backends.etcd(spec).try_login(serving[0].name, login)

@@ -27,14 +27,16 @@ class DiscoveryContext:
     dns_image: str = ""
     old_dns_image: str = ""
 
-    def registry(self, mode: BootstrapMode, ticket: DiscoveryConfig) -> Registry:
+    def registry(
+        self, mode: BootstrapMode, discovery_config: DiscoveryConfig
+    ) -> Registry:
         if mode == BootstrapMode.DISCOVERY_PUBLIC:
-            return self.service(ticket.service)
-        return self.store(ticket)
+            return self.service(discovery_config.service)
+        return self.store(discovery_config)
 
 
-def get_registry_key(mode: BootstrapMode, ticket: DiscoveryConfig) -> str:
+def get_registry_key(mode: BootstrapMode, discovery_config: DiscoveryConfig) -> str:
     """By which a registry knows a ticket: the token, or the path of its URL."""
     if mode == BootstrapMode.DISCOVERY_V3:
-        return ticket.token
-    return discovery_url_path(ticket.url)
+        return discovery_config.token
+    return discovery_url_path(discovery_config.url)

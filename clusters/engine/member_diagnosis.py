@@ -38,18 +38,21 @@ _DOWN = (MemberStatus.CRASH_LOOP, MemberStatus.UNREACHABLE)
 def diagnose_member_data(
     spec: ClusterSpec,
     member: MemberSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     *,
     hands_off: bool,
 ) -> dict[str, Any]:
     """The same for one whose data is gone or cannot be read."""
-    host, volume = seen.hosts[member.host], lost.find_data_volume(spec, member, seen)
+    host, volume = (
+        observed.hosts[member.host],
+        lost.find_data_volume(spec, member, observed),
+    )
     if not host.facts.usable or (volume is not None and not volume.read_error):
         return {}
     if volume is not None:
-        then = lost.describe_next_start(hands_off)
-        cure = say("{first} {then}", first=volume.advice, then=then)
-        return _build_facts(volume.read_error, cure, lost.DATA_UNREADABLE)
+        next_step = lost.describe_next_start(hands_off)
+        advice = say("{first} {then}", first=volume.advice, then=next_step)
+        return _build_facts(volume.read_error, advice, lost.DATA_UNREADABLE)
     instance = host.instances.get(spec.instance(member))
     if instance is not None and instance.state == RunState.RUNNING:
         return _build_facts(
@@ -62,59 +65,59 @@ def diagnose_member_data(
     )
 
 
-def _build_facts(why: Text, advice: Text, cause: str) -> dict[str, Any]:
-    return {"why": why.as_json(), "advice": advice.as_json(), "cause": cause}
+def _build_facts(reason: Text, advice: Text, cause: str) -> dict[str, Any]:
+    return {"why": reason.as_json(), "advice": advice.as_json(), "cause": cause}
 
 
 def diagnose_down_member(
-    row: Member, status: MemberStatus, seen: ObservedInstance | None, driver: Driver
+    row: Member, status: MemberStatus, instance: ObservedInstance | None, driver: Driver
 ) -> dict[str, Any]:
     """What its log adds to the facts of a member that is down; nothing otherwise."""
-    if seen is None or (status not in _DOWN and seen.state != RunState.EXITED):
+    if instance is None or (status not in _DOWN and instance.state != RunState.EXITED):
         return {}
-    known = _get_cached_diagnosis(row, status, seen)
-    if known and _age(known) <= LOG_READ_INTERVAL:
-        return known
+    cached = _get_cached_diagnosis(row, status, instance)
+    if cached and _age(cached) <= LOG_READ_INTERVAL:
+        return cached
     try:
         with network_call():
-            lines = driver.log_tail(seen.name, LINES_TO_READ)
+            lines = driver.log_tail(instance.name, LINES_TO_READ)
     except BackendError:
         return {}
-    facts = _diagnose_log(status, seen, lines)
+    facts = _diagnose_log(status, instance, lines)
     loops = status == MemberStatus.CRASH_LOOP
-    if loops and known and not facts["cause"] and _age(known) <= CAUSE_LIFETIME:
-        return known  # a member that is just starting has not said it yet
+    if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:
+        return cached  # a member that is just starting has not said it yet
     return facts | {_READ_AT: timezone.now().isoformat()}
 
 
 def _get_cached_diagnosis(
-    row: Member, status: MemberStatus, seen: ObservedInstance
+    row: Member, status: MemberStatus, instance: ObservedInstance
 ) -> dict[str, Any]:
     """The cause that was read before, when nothing has changed since."""
     before = Observation.objects.filter(member=row, status=status.value).first()
     facts = before.facts if before else {}
     if not (facts.get("cause") and facts.get(_READ_AT)):
         return {}  # it may have been read while the member was just starting
-    ran_again = facts.get("started_at") != seen.started_at
+    ran_again = facts.get("started_at") != instance.started_at
     if ran_again and status != MemberStatus.CRASH_LOOP:
         return {}  # what it says now is of another end
     return {name: facts[name] for name in _FACTS if name in facts}
 
 
-def _age(known: dict[str, Any]) -> timedelta:
-    return timezone.now() - datetime.fromisoformat(known[_READ_AT])
+def _age(cached: dict[str, Any]) -> timedelta:
+    return timezone.now() - datetime.fromisoformat(cached[_READ_AT])
 
 
 def _diagnose_log(
-    status: MemberStatus, seen: ObservedInstance, lines: tuple[str, ...]
+    status: MemberStatus, instance: ObservedInstance, lines: tuple[str, ...]
 ) -> dict[str, Any]:
     found = explain_log(lines)
-    if found and found.is_wait and seen.state != RunState.RUNNING:
+    if found and found.is_wait and instance.state != RunState.RUNNING:
         found = None  # one that has ended does not wait
     if found is None and status == MemberStatus.UNREACHABLE:
         return {}
     return {
-        "why": _format_reason(status, seen, found).as_json(),
+        "why": _format_reason(status, instance, found).as_json(),
         "advice": found.advice.as_json() if found else None,
         "cause": found.code if found else "",
         "remedy": found.remedy.value if found else "",
@@ -123,20 +126,20 @@ def _diagnose_log(
 
 
 def _format_reason(
-    status: MemberStatus, seen: ObservedInstance, found: Explanation | None
+    status: MemberStatus, instance: ObservedInstance, found: Explanation | None
 ) -> Text:
     cause = found.cause if found else NOTHING
     if status == MemberStatus.UNREACHABLE:
         return cause
-    how = _describe_exit(status, seen)
-    return say("{why} {cause}", why=how, cause=cause) if cause else how
+    exit_text = _describe_exit(status, instance)
+    return say("{why} {cause}", why=exit_text, cause=cause) if cause else exit_text
 
 
-def _describe_exit(status: MemberStatus, seen: ObservedInstance) -> Text:
+def _describe_exit(status: MemberStatus, instance: ObservedInstance) -> Text:
     if status == MemberStatus.CRASH_LOOP:
         return say_count(
-            seen.restarts,
+            instance.restarts,
             "It exited unexpectedly and was restarted {count} time.",
             "It exited unexpectedly and was restarted {count} times.",
         )
-    return describe_exit(seen)
+    return describe_exit(instance)

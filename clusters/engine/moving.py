@@ -21,7 +21,7 @@ _MAX_ATTEMPTS = 20
 
 
 def allocate_relocation_ports(
-    cluster: Cluster, spec: ClusterSpec, tools: Backends
+    cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
     """The definition with ports that are free where its members go."""
     rows = cluster.members.select_related("host")
@@ -29,7 +29,7 @@ def allocate_relocation_ports(
         member = spec.member(row.name)
         if member.host != row.host.name:
             with suppress(BackendError):  # the check of the host says it
-                spec = _allocate_member_ports(cluster, row, spec, tools)
+                spec = _allocate_member_ports(cluster, row, spec, backends)
     return spec
 
 
@@ -38,15 +38,15 @@ def release_unused_ports(operation: Operation) -> None:
     if not operation.request.get("places"):
         return
     for row in Member.objects.filter(cluster__operations=operation):
-        own = row.client_port, row.peer_port
-        row.leases.exclude(host=row.host_id, port__in=own).delete()
+        ports = row.client_port, row.peer_port
+        row.leases.exclude(host=row.host_id, port__in=ports).delete()
 
 
 def _allocate_member_ports(
-    cluster: Cluster, row: Member, spec: ClusterSpec, tools: Backends
+    cluster: Cluster, row: Member, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
     member = spec.member(row.name)
-    driver, pair = tools.drivers[member.host], (member.client_port, member.peer_port)
+    driver, pair = backends.drivers[member.host], (member.client_port, member.peer_port)
     taken = get_ports_of_other_clusters(member.host, cluster)
     taken |= {
         port
@@ -72,8 +72,8 @@ def _lease_ports(row: Member, moved: MemberSpec) -> bool:
     """False when a create was faster."""
     host = Host.objects.get(name=moved.host)
     wanted = {moved.client_port, moved.peer_port}
-    mine = row.leases.filter(host=host, port__in=wanted)
-    wanted -= set(mine.values_list("port", flat=True))
+    owned = row.leases.filter(host=host, port__in=wanted)
+    wanted -= set(owned.values_list("port", flat=True))
     new = (PortLease(host=host, port=port, member=row) for port in wanted)
     try:
         with transaction.atomic():

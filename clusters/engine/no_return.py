@@ -9,19 +9,19 @@ from clusters.engine.job import Backends
 
 
 def is_upgrade_irreversible(
-    now: ClusterSpec, planned: ClusterSpec, tools: Backends
+    current: ClusterSpec, planned: ClusterSpec, backends: Backends
 ) -> bool:
     """etcd lets no older member start once all members work as the newer one.
 
     Whoever does not answer is not counted: while one is down, they do not.
     """
-    before = Version.parse(now.version)
-    if before is None or now.version == planned.version:
+    before = Version.parse(current.version)
+    if before is None or current.version == planned.version:
         return False
-    for member in now.peers:
+    for member in current.peers:
         with suppress(BackendError):
-            calls = tools.etcd(now).maintenance(member.name)
-            works_as = Version.parse(calls.releases().cluster)
-            if works_as is not None:
-                return works_as.major_minor > before.major_minor
+            client = backends.etcd(current).maintenance(member.name)
+            cluster_version = Version.parse(client.releases().cluster)
+            if cluster_version is not None:
+                return cluster_version.major_minor > before.major_minor
     return False

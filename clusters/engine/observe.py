@@ -21,31 +21,31 @@ _Observed = TypeVar("_Observed")
 _MAX_CONCURRENT_CALLS = 4
 
 
-def inspect_hosts(spec: ClusterSpec, tools: Backends) -> ObservedCluster:
+def inspect_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
     """Look at every host of a cluster, side by side."""
     with ThreadPoolExecutor(max_workers=max(len(spec.hosts), 1)) as threads:
-        seen = threads.map(
-            lambda host: _inspect_or_mark_unusable(spec, host, tools), spec.hosts
+        observed = threads.map(
+            lambda host: _inspect_or_mark_unusable(spec, host, backends), spec.hosts
         )
-        hosts = {host.name: host for host in seen}
-    return ObservedCluster(installation=tools.installation, hosts=hosts)
+        hosts = {host.name: host for host in observed}
+    return ObservedCluster(installation=backends.installation, hosts=hosts)
 
 
-def inspect_host(spec: ClusterSpec, host: str, tools: Backends) -> ObservedHost:
+def inspect_host(spec: ClusterSpec, host: str, backends: Backends) -> ObservedHost:
     """One host, a few questions at a time; BackendError when it does not answer."""
     with ThreadPoolExecutor(max_workers=_MAX_CONCURRENT_CALLS) as threads:
         try:
-            return _query_host(spec, host, tools, threads)
+            return _query_host(spec, host, backends, threads)
         except BackendError:
             threads.shutdown(cancel_futures=True)
             raise
 
 
 def _inspect_or_mark_unusable(
-    spec: ClusterSpec, host: str, tools: Backends
+    spec: ClusterSpec, host: str, backends: Backends
 ) -> ObservedHost:
     try:
-        return inspect_host(spec, host, tools)
+        return inspect_host(spec, host, backends)
     except BackendError as error:
         facts = HostFacts(
             usable=False, code=error.code, reason=error.text, cure=error.advice
@@ -54,16 +54,18 @@ def _inspect_or_mark_unusable(
 
 
 def _query_host(
-    spec: ClusterSpec, host: str, tools: Backends, threads: ThreadPoolExecutor
+    spec: ClusterSpec, host: str, backends: Backends, threads: ThreadPoolExecutor
 ) -> ObservedHost:
-    driver, members = tools.drivers[host], spec.on(host)
+    driver, members = backends.drivers[host], spec.on(host)
     instances = _submit_lookups(
         threads, driver.find_instance, map(spec.instance, members)
     )
     volumes = _submit_lookups(threads, driver.find_volume, map(spec.volume, members))
     reference = spec.version
     if spec.capabilities.images:
-        reference = full_reference(spec.image, tools.repositories[host], spec.version)
+        reference = full_reference(
+            spec.image, backends.repositories[host], spec.version
+        )
     if not spec.capabilities.networks:
         return ObservedHost(
             name=host,
@@ -77,8 +79,8 @@ def _query_host(
     network = threads.submit(networks.find_network, spec.network_name)
     has_dns = spec.has_own_dns
     dns = threads.submit(driver.find_instance, spec.dns_instance) if has_dns else None
-    dns_images = threads.submit(_dns_images, driver, tools) if has_dns else None
-    today, earlier = dns_images.result() if dns_images else (None, None)
+    dns_images = threads.submit(_dns_images, driver, backends) if has_dns else None
+    current_image, old_image = dns_images.result() if dns_images else (None, None)
     inside = networks.is_inside(spec.network_name)
     return ObservedHost(
         name=host,
@@ -88,20 +90,20 @@ def _query_host(
         volumes=_collect_found(volumes),
         instances=_collect_found(instances),
         dns=dns.result() if dns else None,
-        dns_image=today,
-        old_dns_image=earlier,
+        dns_image=current_image,
+        old_dns_image=old_image,
         panel_inside=inside is not None,
         panel_on_network=bool(inside),
     )
 
 
 def _dns_images(
-    driver: Driver, tools: Backends
+    driver: Driver, backends: Backends
 ) -> tuple[ObservedImage | None, ObservedImage | None]:
     """That of this panel; when it is not there, that of an earlier one."""
-    if found := driver.find_image(tools.discovery_context.dns_image):
+    if found := driver.find_image(backends.discovery_context.dns_image):
         return found, None
-    return None, driver.find_image(tools.discovery_context.old_dns_image)
+    return None, driver.find_image(backends.discovery_context.old_dns_image)
 
 
 def _submit_lookups(
@@ -113,7 +115,7 @@ def _submit_lookups(
 
 
 def _collect_found(
-    asked: Mapping[str, Future[_Observed | None]],
+    futures: Mapping[str, Future[_Observed | None]],
 ) -> dict[str, _Observed]:
-    seen = {name: answer.result() for name, answer in asked.items()}
-    return {name: thing for name, thing in seen.items() if thing is not None}
+    observed = {name: future.result() for name, future in futures.items()}
+    return {name: value for name, value in observed.items() if value is not None}

@@ -16,10 +16,12 @@ _REPLACES_DATA = (
 
 def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
     """As each snapshot compares them, which is every hour where there is a schedule."""
-    kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    newest = kept.order_by("-taken_at").first()
-    odd = get_divergent_members(Manifest.from_json(newest.manifest)) if newest else ()
-    if newest is None or not odd:
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    newest = snapshots.order_by("-taken_at").first()
+    divergent = (
+        get_divergent_members(Manifest.from_json(newest.manifest)) if newest else ()
+    )
+    if newest is None or not divergent:
         return ()
     since = Operation.objects.filter(
         cluster=cluster,
@@ -27,4 +29,4 @@ def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
         state=OperationState.SUCCEEDED,
         finished_at__gt=newest.taken_at,
     )
-    return () if since.exists() else odd
+    return () if since.exists() else divergent

@@ -90,17 +90,17 @@ def save_most_advanced(
 
 def _read_source(job: Job, member: MemberSpec) -> _Source | None:
     spec, driver = job.spec, job.backends.drivers[member.host]
-    seen = driver.find_volume(spec.volume(member))
-    if seen is None or not job.owns(seen):
+    observed = driver.find_volume(spec.volume(member))
+    if observed is None or not job.owns(observed):
         return None
     image = job.images.get(member.host) or ensure_image(
         job, member.host, spec.version, spec.image
     )
     volume = OfflineSnapshotSpec(
-        volume=seen.name, labels=job.labels, version=spec.version, image=image
+        volume=observed.name, labels=job.labels, version=spec.version, image=image
     )
     try:
-        position = None if seen.read_error else driver.wal_position(volume)
+        position = None if observed.read_error else driver.wal_position(volume)
     except BackendError as error:
         if error.code != DATA_DAMAGED:
             raise
@@ -109,17 +109,17 @@ def _read_source(job: Job, member: MemberSpec) -> _Source | None:
 
 
 def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
-    shelf, driver = job.backends.catalog, job.backends.drivers[source.member.host]
+    catalog, driver = job.backends.catalog, job.backends.drivers[source.member.host]
     # The snapshot folder deletes partial files that a killed worker leaves behind.
     # The key still has revision 0, so it is not that of the finished snapshot.
-    scratch = shelf.folder.data(manifest.key).with_suffix(".db.part")
+    scratch = catalog.folder.data(manifest.key).with_suffix(".db.part")
     with translate_os_errors(scratch.parent):
         scratch.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     try:
-        with driver.rescued(source.volume, scratch, job.stop) as rescued:
-            manifest = _with_contents(manifest, rescued)
-            return shelf.save(
-                manifest, _stream_as_snapshot(job, rescued.database), job.guard
+        with driver.rescued(source.volume, scratch, job.stop) as extracted:
+            manifest = _with_contents(manifest, extracted)
+            return catalog.save(
+                manifest, _stream_as_snapshot(job, extracted.database), job.guard
             )
     finally:
         scratch.unlink(missing_ok=True)
@@ -153,9 +153,9 @@ def _build_manifest(
     )
 
 
-def _with_contents(manifest: Manifest, rescued: OfflineDatabase) -> Manifest:
+def _with_contents(manifest: Manifest, extracted: OfflineDatabase) -> Manifest:
     try:
-        contents = rescued.contents or read_contents(rescued.database)
+        contents = extracted.contents or read_contents(extracted.database)
     except DamagedDatabaseError as error:
         raise data_damaged_error(say("its database has an invalid page.")) from error
     return replace(
@@ -174,11 +174,11 @@ def _stream_as_snapshot(job: Job, database: Path) -> Iterator[bytes]:
         with map_file(file) as data:
             meta = newest_meta(data)
             total = meta.size if meta else len(data)
-        while piece := file.read(min(_CHUNK_BYTES, total - current)):
+        while chunk := file.read(min(_CHUNK_BYTES, total - current)):
             if job.stop():
                 raise restore_stopped_error()
-            digest.update(piece)
-            yield piece
-            current += len(piece)
+            digest.update(chunk)
+            yield chunk
+            current += len(chunk)
             job.progress({"current": current, "total": total, "unit": "bytes"})
     yield digest.digest()

@@ -55,14 +55,16 @@ def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
     return tuple(
         Orphan(
             kind=kind.value,
-            name=seen.name,
-            cluster=_get_cluster_label(seen),
-            state=seen.state.value if isinstance(seen, ObservedInstance) else "",
-            since=before[seen.id].since if seen.id in before else now,
-            id=seen.id,
+            name=observed.name,
+            cluster=_get_cluster_label(observed),
+            state=observed.state.value
+            if isinstance(observed, ObservedInstance)
+            else "",
+            since=before[observed.id].since if observed.id in before else now,
+            id=observed.id,
         )
-        for kind, seen in _list_objects(listing)
-        if not known.has(_get_cluster_label(seen))
+        for kind, observed in _list_objects(listing)
+        if not known.has(_get_cluster_label(observed))
     )
 
 
@@ -94,15 +96,19 @@ def remove_safe_orphans(
 
 def _try_remove(orphan: Orphan, driver: Driver) -> bool:
     try:
-        seen = driver.find_instance(orphan.name)
-        if seen is None or seen.id != orphan.id or seen.state != RunState.CREATED:
+        observed = driver.find_instance(orphan.name)
+        if (
+            observed is None
+            or observed.id != orphan.id
+            or observed.state != RunState.CREATED
+        ):
             return False
-        driver.remove_instance(seen.id)
+        driver.remove_instance(observed.id)
     except BackendError as error:
         log.warning("The orphan %s was not removed: %s", orphan.name, error)
         return False
     log.warning(
-        "The orphan %s of the cluster %s is removed.", seen.name, orphan.cluster
+        "The orphan %s of the cluster %s is removed.", observed.name, orphan.cluster
     )
     return True
 
@@ -121,10 +127,10 @@ def _load_known_clusters() -> _KnownClusters:
 
 
 def _load_previous_orphans(host: Host) -> Mapping[str, Orphan]:
-    seen = Observation.objects.filter(host=host).first()
-    kept = seen.facts.get("orphans", ()) if seen else ()
-    return {row["id"]: Orphan(**row) for row in kept}
+    observed = Observation.objects.filter(host=host).first()
+    stored = observed.facts.get("orphans", ()) if observed else ()
+    return {row["id"]: Orphan(**row) for row in stored}
 
 
-def _get_cluster_label(seen: ObservedObject) -> str:
-    return seen.labels.get(f"{LABEL}.cluster", "")
+def _get_cluster_label(observed: ObservedObject) -> str:
+    return observed.labels.get(f"{LABEL}.cluster", "")

@@ -82,10 +82,10 @@ class DefinitionGuard:
         # The preflight of a create reports leftovers of another cluster of its name.
         names = {member.name for member in inventory.spec.members}
         return any(
-            provenance.get_creator_id(seen) == operation.pk
-            or (operation.touched and seen.member in names)
-            for _, seen in inventory.instances
-            if seen.id in inventory.unrecorded
+            provenance.get_creator_id(observed) == operation.pk
+            or (operation.touched and observed.member in names)
+            for _, observed in inventory.instances
+            if observed.id in inventory.unrecorded
         )
 
     def _raise_if_outdated(self, inventory: Inventory) -> None:
@@ -125,7 +125,7 @@ def compare_with_hosts(inventory: Inventory) -> OutdatedDefinition | None:
 
 def _find_missing_voters(inventory: Inventory) -> list[MemberSpec]:
     """Voters without an instance, except those that this panel began to remove."""
-    present = {seen.member for _, seen in inventory.instances}
+    present = {observed.member for _, observed in inventory.instances}
     leaving = StepRecord.objects.filter(
         operation__cluster=inventory.cluster, kind=StepKind.LEAVE_CLUSTER, fence__gt=0
     ).exclude(state=StepState.SUCCEEDED)
@@ -141,12 +141,12 @@ def _find_missing_voters(inventory: Inventory) -> list[MemberSpec]:
 def detect_outdated(
     cluster: Cluster,
     spec: ClusterSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> OutdatedDefinition | None:
     """For the periodic check, which lists the hosts only when there is a reason."""
-    instances = [i for host in seen.hosts.values() for i in host.instances.values()]
-    expected = [m for m in spec.members if seen.hosts[m.host].facts.usable]
+    instances = [i for host in observed.hosts.values() for i in host.instances.values()]
+    expected = [m for m in spec.members if observed.hosts[m.host].facts.usable]
     stopped = Operation.objects.filter(
         cluster=cluster,
         code=CODE,
@@ -164,7 +164,7 @@ def detect_outdated(
 def store_adopted_ids(
     cluster: Cluster,
     spec: ClusterSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> bool:
     """Complete the adoption of members that were down; whether IDs were stored."""
@@ -175,7 +175,9 @@ def store_adopted_ids(
         if spec.volume(member) in pending
         and reports[member.name].cluster_id
         and reports[member.name].member_id
-        and (instance := seen.hosts[member.host].instances.get(spec.instance(member)))
+        and (
+            instance := observed.hosts[member.host].instances.get(spec.instance(member))
+        )
         and instance.state == RunState.RUNNING
     ]
     if not answering:

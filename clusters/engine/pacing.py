@@ -22,8 +22,8 @@ class Interrupter:
     nothing to do with the database.
     """
 
-    def __init__(self, must_go: Callable[[], bool]) -> None:
-        self._should_stop = must_go
+    def __init__(self, should_stop: Callable[[], bool]) -> None:
+        self._should_stop = should_stop
         self._interrupted = threading.Event()
 
     def polling(self) -> AbstractContextManager[None]:
@@ -34,11 +34,11 @@ class Interrupter:
         if self._interrupted.is_set():
             raise Interrupted
 
-    def wrap(self, pieces: Iterable[bytes]) -> Iterator[bytes]:
+    def wrap(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
         """The same pieces, for as long as there is time."""
-        for piece in pieces:
+        for chunk in chunks:
             self.check()
-            yield piece
+            yield chunk
 
     def _poll(self) -> bool:
         try:

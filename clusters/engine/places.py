@@ -42,60 +42,70 @@ _MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
 def get_due_destinations() -> tuple[int, ...]:
     """Places that somebody should go to now."""
     now = timezone.now()
-    free = (place for place in Place.objects.all() if not _is_busy(place, now))
-    return tuple(place.pk for place in free if _is_due(place, now))
+    free = (
+        destination
+        for destination in Place.objects.all()
+        if not _is_busy(destination, now)
+    )
+    return tuple(destination.pk for destination in free if _is_due(destination, now))
 
 
-def _is_busy(place: Place, now: datetime) -> bool:
-    if place.busy_until is None or place.busy_until < now:
+def _is_busy(destination: Place, now: datetime) -> bool:
+    if destination.busy_until is None or destination.busy_until < now:
         return False
-    return not is_dead(place.owner)
+    return not is_dead(destination.owner)
 
 
-def _is_due(place: Place, now: datetime) -> bool:
-    if pending_downloads(place).exists() and _may_fetch(place, now):
+def _is_due(destination: Place, now: datetime) -> bool:
+    if pending_downloads(destination).exists() and _may_fetch(destination, now):
         return True
-    if place.next_try_at is not None and place.next_try_at > now:
+    if destination.next_try_at is not None and destination.next_try_at > now:
         return False
     work = (
-        pending_downloads(place),
-        pending_uploads(place),
-        pending_deletions(place),
-        unwritten_pins(place),
+        pending_downloads(destination),
+        pending_uploads(destination),
+        pending_deletions(destination),
+        unwritten_pins(destination),
     )
-    return _is_listing_stale(place) or any(some.exists() for some in work)
+    return _is_listing_stale(destination) or any(queryset.exists() for queryset in work)
 
 
-def _may_fetch(place: Place, now: datetime) -> bool:
+def _may_fetch(destination: Place, now: datetime) -> bool:
     """A restore does not wait out a long pause: a full place can still be read."""
-    if place.failures == 0 or place.looked_at is None:
+    if destination.failures == 0 or destination.looked_at is None:
         return True
-    return place.code not in DAMAGED_COPY_CODES and place.looked_at < now - _MIN_BACKOFF
+    return (
+        destination.code not in DAMAGED_COPY_CODES
+        and destination.looked_at < now - _MIN_BACKOFF
+    )
 
 
-def _is_listing_stale(place: Place) -> bool:
+def _is_listing_stale(destination: Place) -> bool:
     """What the panel knows of it."""
-    return place.listed_at is None or place.listed_at < timezone.now() - LIST_INTERVAL
+    return (
+        destination.listed_at is None
+        or destination.listed_at < timezone.now() - LIST_INTERVAL
+    )
 
 
 def acquire_destination(
-    place_id: int, owner: str, reservation: str = ""
+    destination_id: int, owner: str, reservation: str = ""
 ) -> Place | None:
     """Take the lease of a place; None if it was removed or somebody else has it."""
-    place = Place.objects.filter(pk=place_id).first()
-    if place is None:
+    destination = Place.objects.filter(pk=destination_id).first()
+    if destination is None:
         return None
     if reservation:
-        place.take_over(reservation, owner)
-    if is_dead(place.owner):
-        place.let_go(place.owner)
-    return place if place.hold(owner, LEASE) else None
+        destination.take_over(reservation, owner)
+    if is_dead(destination.owner):
+        destination.let_go(destination.owner)
+    return destination if destination.hold(owner, LEASE) else None
 
 
 def sync_destination(
-    place_id: int,
-    shelf: SnapshotCatalog,
-    must_go: Callable[[], bool],
+    destination_id: int,
+    catalog: SnapshotCatalog,
+    should_stop: Callable[[], bool],
     reservation: str = "",
 ) -> None:
     """Do what is to be done at one place, unless somebody is there.
@@ -103,38 +113,40 @@ def sync_destination(
     It ends early when `must_go()`; what was begun is then begun again.
     """
     owner = current_owner()
-    place = acquire_destination(place_id, owner, reservation)
-    if place is None:
+    destination = acquire_destination(destination_id, owner, reservation)
+    if destination is None:
         return
     try:
-        with ignore_errors_if_deleted(place):
+        with ignore_errors_if_deleted(destination):
             _sync_with_fallback(
-                place, shelf, lambda: must_go() or not place.hold(owner, LEASE)
+                destination,
+                catalog,
+                lambda: should_stop() or not destination.hold(owner, LEASE),
             )
     except Interrupted:
         pass
     except BackendError as error:
-        _record_failure(place, error)
+        _record_failure(destination, error)
     except (OperationalError, InterfaceError):
         raise  # without the database nothing can be recorded
     except Exception as error:
-        log.exception("Copying to %s failed.", place)
-        _record_failure(place, _wrap_unexpected_error(error))
+        log.exception("Copying to %s failed.", destination)
+        _record_failure(destination, _wrap_unexpected_error(error))
     finally:
-        place.let_go(owner)
+        destination.let_go(owner)
 
 
 def _sync_with_fallback(
-    place: Place, shelf: SnapshotCatalog, must_go: Callable[[], bool]
+    destination: Place, catalog: SnapshotCatalog, should_stop: Callable[[], bool]
 ) -> None:
     """If the server lacks a feature, try once more without upload checksums."""
     try:
-        _Sync(place, shelf, must_go).run()
+        _Sync(destination, catalog, should_stop).run()
     except BackendError as error:
-        if error.code != UNSUPPORTED or place.rejects_checksums:
+        if error.code != UNSUPPORTED or destination.rejects_checksums:
             raise
-        place.rejects_checksums = True
-        _Sync(place, shelf, must_go).run()
+        destination.rejects_checksums = True
+        _Sync(destination, catalog, should_stop).run()
 
 
 class _Sync:
@@ -145,38 +157,44 @@ class _Sync:
     """
 
     def __init__(
-        self, place: Place, shelf: SnapshotCatalog, must_go: Callable[[], bool]
+        self,
+        destination: Place,
+        catalog: SnapshotCatalog,
+        should_stop: Callable[[], bool],
     ) -> None:
-        self._destination = place
-        self._shelf = shelf
-        self._must_go = must_go
+        self._destination = destination
+        self._shelf = catalog
+        self._must_go = should_stop
         self._errors: list[BackendError] = []
         self._skipped: set[str] = set()
         self._failed_copies = 0
 
     def run(self) -> None:
-        place, pace = self._destination, Interrupter(self._must_go)
-        wanted = list(pending_downloads(place).select_related("snapshot"))
-        with pace.polling():
-            files = _open(place)
+        destination, interrupter = self._destination, Interrupter(self._must_go)
+        wanted = list(pending_downloads(destination).select_related("snapshot"))
+        with interrupter.polling():
+            files = _open(destination)
             _update_destination(
-                place, on_panel_disk=files.shares_disk_with(self._shelf.folder.root)
+                destination,
+                on_panel_disk=files.shares_disk_with(self._shelf.folder.root),
             )
             for copy in wanted:
                 with self._collect_errors():
-                    SnapshotCopier(place, files, self._shelf, pace).download(
-                        copy.snapshot
-                    )
+                    SnapshotCopier(
+                        destination, files, self._shelf, interrupter
+                    ).download(copy.snapshot)
         # Whoever waits for a snapshot comes first, also during an upload.
-        newly_wanted = pending_downloads(place).exclude(
+        newly_wanted = pending_downloads(destination).exclude(
             pk__in=[copy.pk for copy in wanted]
         )
-        pace = Interrupter(lambda: self._must_go() or newly_wanted.exists())
-        with pace.polling():
-            self._update(files, SnapshotCopier(place, files, self._shelf, pace))
+        interrupter = Interrupter(lambda: self._must_go() or newly_wanted.exists())
+        with interrupter.polling():
+            self._update(
+                files, SnapshotCopier(destination, files, self._shelf, interrupter)
+            )
         if self._errors:
             raise self._errors[0]
-        _record_success(place)
+        _record_success(destination)
 
     def _update(self, files: SnapshotDestination, copier: SnapshotCopier) -> None:
         began = timezone.now()
@@ -244,9 +262,9 @@ class _Sync:
             _record_failure(self._destination, error)
 
 
-def _open(place: Place) -> SnapshotDestination:
+def _open(destination: Place) -> SnapshotDestination:
     try:
-        secrets = place.secrets
+        secrets = destination.secrets
     except DecryptionError as error:
         raise BackendError(
             say(
@@ -260,14 +278,16 @@ def _open(place: Place) -> SnapshotDestination:
             ),
         ) from error
     files = SnapshotDestination(
-        place.address, secrets, checksums=not place.rejects_checksums
+        destination.address, secrets, checksums=not destination.rejects_checksums
     )
-    is_known = PlaceCopy.objects.filter(place=place).exists()
+    is_known = PlaceCopy.objects.filter(place=destination).exists()
     identity = files.initialize(secrets.passphrase, is_known=is_known)
     if identity != secrets.identity:  # from now on it opens the copies
-        place.seal_secrets(replace(secrets, identity=identity, passphrase=""))
-        sealed = place.sealed_secrets
-        _update_destination(place, sealed_secrets=sealed, is_encrypted=bool(identity))
+        destination.seal_secrets(replace(secrets, identity=identity, passphrase=""))
+        sealed = destination.sealed_secrets
+        _update_destination(
+            destination, sealed_secrets=sealed, is_encrypted=bool(identity)
+        )
     return files
 
 
@@ -279,9 +299,9 @@ def _wrap_unexpected_error(error: Exception) -> BackendError:
     )
 
 
-def _record_success(place: Place) -> None:
+def _record_success(destination: Place) -> None:
     _update_destination(
-        place,
+        destination,
         looked_at=timezone.now(),
         failures=0,
         next_try_at=None,
@@ -291,19 +311,19 @@ def _record_success(place: Place) -> None:
     )
 
 
-def _record_failure(place: Place, error: BackendError) -> None:
+def _record_failure(destination: Place, error: BackendError) -> None:
     """Why it failed; the next try comes after a pause that grows."""
-    pause = min(_MIN_BACKOFF * 2 ** min(place.failures, 10), _MAX_BACKOFF)
+    backoff = min(_MIN_BACKOFF * 2 ** min(destination.failures, 10), _MAX_BACKOFF)
     _update_destination(
-        place,
+        destination,
         code=error.code,
         reason=error.text.as_json(),
         cure=error.advice.as_json(),
         looked_at=timezone.now(),
-        failures=min(place.failures + 1, _MAX_FAILURE_COUNT),
-        next_try_at=timezone.now() + pause,
+        failures=min(destination.failures + 1, _MAX_FAILURE_COUNT),
+        next_try_at=timezone.now() + backoff,
     )
 
 
-def _update_destination(place: Place, **changes: object) -> None:
-    Place.objects.filter(pk=place.pk).update(**changes)
+def _update_destination(destination: Place, **changes: object) -> None:
+    Place.objects.filter(pk=destination.pk).update(**changes)

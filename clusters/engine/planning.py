@@ -50,49 +50,52 @@ def _freeze(journal: Journal) -> None:
         raise RuntimeError("an operation without a cluster has nothing to plan")
     operation.cluster.refresh_from_db()
     generation = operation.cluster.generation
-    asked = operation.cluster.to_spec()
-    tools = wiring.build_backends(asked)
+    requested = operation.cluster.to_spec()
+    backends = wiring.build_backends(requested)
     if operation.rules.rollback:
         with suppress(BackendError):  # the check of the host says it
-            asked = reallocate_new_member_ports(
-                journal, operation.cluster, asked, tools
+            requested = reallocate_new_member_ports(
+                journal, operation.cluster, requested, backends
             )
-    spec = operation.rules.target(asked, operation.request)
+    spec = operation.rules.target(requested, operation.request)
     if operation.request.get("places"):  # some members go to another host
-        tools = wiring.build_backends(spec)
-        spec = allocate_relocation_ports(operation.cluster, spec, tools)
-    seen = inspect_hosts(spec, tools)
+        backends = wiring.build_backends(spec)
+        spec = allocate_relocation_ports(operation.cluster, spec, backends)
+    observed = inspect_hosts(spec, backends)
     if operation.rules.has_data:
-        seen = inspect_volume_data(operation.cluster, spec, tools, seen)
+        observed = inspect_volume_data(operation.cluster, spec, backends, observed)
     if operation.rules.rolls_back:
-        spec = _allocate_resources(journal, operation.cluster, seen, tools)
-    plan = operation.rules.planner(spec, seen)
+        spec = _allocate_resources(journal, operation.cluster, observed, backends)
+    plan = operation.rules.planner(spec, observed)
 
-    def settle() -> None:
+    def save_definition() -> None:
         rows = Cluster.objects.select_for_update().filter(generation=generation)
         if not rows.filter(operations=operation).exists():
             raise _DefinitionChangedError
-        save_discovery_config(operation, asked, spec)
+        save_discovery_config(operation, requested, spec)
 
     _store_plan(
         journal,
-        serialize_plan(spec, seen, plan) | {"generation": generation},
+        serialize_plan(spec, observed, plan) | {"generation": generation},
         plan,
-        settle,
+        save_definition,
     )
 
 
-def _freeze_without_cluster(journal: Journal, asked: ClusterSpec) -> None:
+def _freeze_without_cluster(journal: Journal, requested: ClusterSpec) -> None:
     """What is of no cluster says itself where it takes place."""
     rules, request = journal.operation.rules, journal.operation.request
-    spec = rules.target(asked, request)
-    seen = inspect_hosts(spec, wiring.build_backends(spec))
-    plan = rules.planner(spec, seen)
-    _store_plan(journal, serialize_plan(spec, seen, plan), plan, lambda: None)
+    spec = rules.target(requested, request)
+    observed = inspect_hosts(spec, wiring.build_backends(spec))
+    plan = rules.planner(spec, observed)
+    _store_plan(journal, serialize_plan(spec, observed, plan), plan, lambda: None)
 
 
 def _store_plan(
-    journal: Journal, content: dict[str, Any], plan: Plan, settle: Callable[[], None]
+    journal: Journal,
+    content: dict[str, Any],
+    plan: Plan,
+    save_definition: Callable[[], None],
 ) -> None:
     operation = journal.operation
     records = [
@@ -100,38 +103,40 @@ def _store_plan(
         for number, step in enumerate(plan)
     ]
     limit = timedelta(minutes=operation.rules.deadline_minutes)
-    journal.freeze(content, records, limit, settle)
+    journal.freeze(content, records, limit, save_definition)
 
 
 def _allocate_resources(
-    journal: Journal, cluster: Cluster, seen: ObservedCluster, tools: Backends
+    journal: Journal, cluster: Cluster, observed: ObservedCluster, backends: Backends
 ) -> ClusterSpec:
     """The definition with its own token, and with free ports and a free subnet.
 
     If an engine becomes unreachable meanwhile, the check of its host reports it.
     """
     spec = cluster.to_spec()
-    if has_no_instances(seen):
+    if has_no_instances(observed):
         with suppress(BackendError):
-            spec = reallocate_busy_ports(journal, cluster, spec, tools)
+            spec = reallocate_busy_ports(journal, cluster, spec, backends)
         with suppress(BackendError):
-            spec = reallocate_subnet(cluster, spec, tools)
+            spec = reallocate_subnet(cluster, spec, backends)
     operation = journal.operation
     return operation.rules.target(with_fresh_token(spec), operation.request)
 
 
-def has_no_instances(seen: ObservedCluster) -> bool:
+def has_no_instances(observed: ObservedCluster) -> bool:
     """Nothing of it is there yet, and every host answered."""
-    return all(host.facts.usable and not host.instances for host in seen.hosts.values())
+    return all(
+        host.facts.usable and not host.instances for host in observed.hosts.values()
+    )
 
 
 def serialize_plan(
-    spec: ClusterSpec, seen: ObservedCluster, plan: Plan
+    spec: ClusterSpec, observed: ObservedCluster, plan: Plan
 ) -> dict[str, Any]:
     """The plan as it is kept: definition, pinned images, identities and steps."""
     return {
         "spec": spec.as_json(),
-        "images": get_pinned_images(seen),
+        "images": get_pinned_images(observed),
         "member_ids": {
             member.name: as_hex_or_empty(spec.member_id(member))
             for member in spec.voters
@@ -141,10 +146,10 @@ def serialize_plan(
     }
 
 
-def get_pinned_images(seen: ObservedCluster) -> dict[str, str]:
+def get_pinned_images(observed: ObservedCluster) -> dict[str, str]:
     """The images that are there, by host."""
-    hosts = seen.hosts.values()
+    hosts = observed.hosts.values()
     images = {host.name: host.image.pinned for host in hosts if host.image}
-    there = (host.dns_image or host.old_dns_image for host in hosts)
-    dns = [image.pinned for image in there if image]
+    dns_images = (host.dns_image or host.old_dns_image for host in hosts)
+    dns = [image.pinned for image in dns_images if image]
     return images | ({DNS_PIN: dns[0]} if dns else {})

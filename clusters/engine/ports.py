@@ -19,7 +19,7 @@ _MAX_ATTEMPTS = 20
 
 
 def reallocate_busy_ports(
-    journal: Journal, cluster: Cluster, spec: ClusterSpec, tools: Backends
+    journal: Journal, cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
     """The definition, moved to free ports where the panel had chosen taken ones.
 
@@ -29,7 +29,7 @@ def reallocate_busy_ports(
     if not can_reallocate_ports(request):
         return spec
     for _ in range(_MAX_ATTEMPTS):
-        moved = _move_to_free_ports(spec, request, cluster, tools)
+        moved = _move_to_free_ports(spec, request, cluster, backends)
         if moved == spec:
             break
         try:
@@ -41,11 +41,11 @@ def reallocate_busy_ports(
 
 
 def reallocate_new_member_ports(
-    journal: Journal, cluster: Cluster, spec: ClusterSpec, tools: Backends
+    journal: Journal, cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
     """The same for members that are to join."""
     for member in [m for m in spec.peers if m.waits_to_join and not m.counts]:
-        free = _find_free_pair(spec, member, cluster, tools)
+        free = _find_free_pair(spec, member, cluster, backends)
         if free != (member.client_port, member.peer_port):
             moved = replace(member, client_port=free[0], peer_port=free[1])
             spec = with_member(spec, moved)
@@ -54,9 +54,9 @@ def reallocate_new_member_ports(
 
 
 def _find_free_pair(
-    spec: ClusterSpec, member: MemberSpec, cluster: Cluster, tools: Backends
+    spec: ClusterSpec, member: MemberSpec, cluster: Cluster, backends: Backends
 ) -> tuple[int, int]:
-    driver, pair = tools.drivers[member.host], (member.client_port, member.peer_port)
+    driver, pair = backends.drivers[member.host], (member.client_port, member.peer_port)
     taken = get_ports_of_other_clusters(member.host, cluster)
     taken |= {p for m in spec.members for p in (m.client_port, m.peer_port)}
     for _ in range(_MAX_ATTEMPTS):
@@ -72,13 +72,13 @@ def _find_free_pair(
 
 
 def _move_to_free_ports(
-    spec: ClusterSpec, request: ClusterRequest, cluster: Cluster, tools: Backends
+    spec: ClusterSpec, request: ClusterRequest, cluster: Cluster, backends: Backends
 ) -> ClusterSpec:
     """The definition on ports that nobody uses; as it is when there are none."""
     moved = spec
     taken: dict[str, set[int]] = {}
     for _ in range(_MAX_ATTEMPTS):
-        busy = _find_busy_ports(moved, tools)
+        busy = _find_busy_ports(moved, backends)
         if not busy:
             return moved
         for host, ports in busy.items():
@@ -92,11 +92,11 @@ def _move_to_free_ports(
     return spec
 
 
-def _find_busy_ports(spec: ClusterSpec, tools: Backends) -> dict[str, set[int]]:
+def _find_busy_ports(spec: ClusterSpec, backends: Backends) -> dict[str, set[int]]:
     found = {}
     for host in spec.hosts:
         ports = [p for m in spec.on(host) for p in (m.client_port, m.peer_port)]
-        busy = tools.drivers[host].busy_ports(spec.bind_address, ports)
+        busy = backends.drivers[host].busy_ports(spec.bind_address, ports)
         if busy:
             found[host] = set(busy)
     return found

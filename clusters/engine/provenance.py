@@ -23,35 +23,36 @@ def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> se
     """The IDs of those that no recorded operation created and no user adopted."""
     adopted = cluster.adopted.get("objects", ())
     creators = {
-        seen.id: creator
-        for seen in objects
-        if seen.id not in adopted and (creator := get_creator_id(seen))
+        observed.id: creator
+        for observed in objects
+        if observed.id not in adopted and (creator := get_creator_id(observed))
     }
     rows = Operation.objects.only("kind", "state").in_bulk(set(creators.values()))
     return {
-        seen.id
-        for seen in objects
-        if seen.id in creators and not _has_created(rows.get(creators[seen.id]), seen)
+        observed.id
+        for observed in objects
+        if observed.id in creators
+        and not _has_created(rows.get(creators[observed.id]), observed)
     }
 
 
-def get_creator_id(seen: ObservedObject) -> uuid.UUID | None:
+def get_creator_id(observed: ObservedObject) -> uuid.UUID | None:
     try:
-        return uuid.UUID(seen.labels.get(f"{LABEL}.operation", ""))
+        return uuid.UUID(observed.labels.get(f"{LABEL}.operation", ""))
     except ValueError:
         return None
 
 
-def _has_created(operation: Operation | None, seen: ObservedObject) -> bool:
+def _has_created(operation: Operation | None, observed: ObservedObject) -> bool:
     """An operation that was active in the backup may have continued after it."""
     if operation is None:
         return False
     if operation.state == OperationState.SUCCEEDED or not isinstance(
-        seen, ObservedInstance
+        observed, ObservedInstance
     ):
         return True
     steps = StepRecord.objects.filter(
-        operation=operation, target=seen.member, fence__gt=0
+        operation=operation, target=observed.member, fence__gt=0
     )
     # Taking one member back recreates it in rollback steps that are then deleted.
     if operation.kind in select_kinds(

@@ -35,7 +35,10 @@ class MemberExit:
 
 
 def collect_exits(
-    cluster: Cluster, spec: ClusterSpec, seen: ObservedCluster, names: Collection[str]
+    cluster: Cluster,
+    spec: ClusterSpec,
+    observed: ObservedCluster,
+    names: Collection[str],
 ) -> tuple[MemberExit, ...]:
     """Of the members that are brought back, by the look that was just kept."""
     rows = Observation.objects.filter(member__cluster=cluster)
@@ -43,7 +46,7 @@ def collect_exits(
     return tuple(
         MemberExit(
             member.name,
-            _describe_exit(spec, member, seen, facts.get(member.name, {})),
+            _describe_exit(spec, member, observed, facts.get(member.name, {})),
             tuple(facts.get(member.name, {}).get("evidence", ())),
         )
         for member in spec.members
@@ -51,22 +54,24 @@ def collect_exits(
     )
 
 
-def format_exits(ends: Collection[MemberExit]) -> Text:
+def format_exits(exits: Collection[MemberExit]) -> Text:
     """All of them in one text."""
-    whole = NOTHING
-    for end in ends:
-        whole = (
-            say("{first} {then}", first=whole, then=end.description)
-            if whole
-            else end.description
+    text = NOTHING
+    for member_exit in exits:
+        text = (
+            say("{first} {then}", first=text, then=member_exit.description)
+            if text
+            else member_exit.description
         )
-    return whole
+    return text
 
 
-def collect_exit_evidence(ends: Collection[MemberExit]) -> list[str]:
+def collect_exit_evidence(exits: Collection[MemberExit]) -> list[str]:
     """Their last lines, with their names where there are several."""
     return [
-        line for end in ends for line in _format_log_lines(end, is_alone=len(ends) == 1)
+        line
+        for member_exit in exits
+        for line in _format_log_lines(member_exit, is_alone=len(exits) == 1)
     ]
 
 
@@ -74,18 +79,18 @@ def summarize_repair(operation: Operation) -> Text:
     """Who is back, and how it had ended."""
     done = StepRecord.objects.filter(operation=operation, state=StepState.SUCCEEDED)
     done = done.order_by("seq")
-    back = done.filter(kind__in=_AWAIT_STEPS).values_list("target", flat=True)
+    serving = done.filter(kind__in=_AWAIT_STEPS).values_list("target", flat=True)
     started = done.filter(kind__in=_START_STEPS).values_list("target", flat=True)
     before = Text.from_json(operation.explanation)
-    if back:
-        what = say_count(
-            len(back),
+    if serving:
+        summary = say_count(
+            len(serving),
             "{names} is serving again.",
             "{names} are serving again.",
-            names=", ".join(back),
+            names=", ".join(serving),
         )
     elif started:
-        what = say_count(
+        summary = say_count(
             len(started),
             "{names} is running, but cannot serve: too many other members lost their "
             "data.",
@@ -94,19 +99,19 @@ def summarize_repair(operation: Operation) -> Text:
             names=", ".join(started),
         )
     elif done.exists():
-        what = say("The name server is running again.")
+        summary = say("The name server is running again.")
     else:
-        what = say("No repair was needed: everything is running again.")
-    return say("{first} {then}", first=what, then=before) if before else what
+        summary = say("No repair was needed: everything is running again.")
+    return say("{first} {then}", first=summary, then=before) if before else summary
 
 
 def _describe_exit(
     spec: ClusterSpec,
     member: MemberSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     facts: dict[str, dict[str, str]],
 ) -> Text:
-    instance = seen.hosts[member.host].instances.get(spec.instance(member))
+    instance = observed.hosts[member.host].instances.get(spec.instance(member))
     if instance is None:
         name = spec.instance(member)
         return say(
@@ -115,19 +120,22 @@ def _describe_exit(
     if instance.state != RunState.EXITED:
         return say("{member} was not started.", member=member.name)
     # What was read in its log says more.
-    read = Text.from_json(facts["why"]) if facts.get("evidence") else NOTHING
-    return _format_exit(member.name, instance, read or describe_exit(instance))
+    from_log = Text.from_json(facts["why"]) if facts.get("evidence") else NOTHING
+    return _format_exit(member.name, instance, from_log or describe_exit(instance))
 
 
-def _format_exit(member: str, instance: ObservedInstance, how: Text) -> Text:
+def _format_exit(member: str, instance: ObservedInstance, description: Text) -> Text:
     if when := format_exit_time(instance):
         return say(
-            "{member} stopped at {when} UTC. {how}", member=member, when=when, how=how
+            "{member} stopped at {when} UTC. {how}",
+            member=member,
+            when=when,
+            how=description,
         )
-    return say("{member} stopped. {how}", member=member, how=how)
+    return say("{member} stopped. {how}", member=member, how=description)
 
 
-def _format_log_lines(end: MemberExit, *, is_alone: bool) -> Iterator[str]:
-    if end.lines and not is_alone:
-        yield f"{end.member}:"
-    yield from end.lines
+def _format_log_lines(member_exit: MemberExit, *, is_alone: bool) -> Iterator[str]:
+    if member_exit.lines and not is_alone:
+        yield f"{member_exit.member}:"
+    yield from member_exit.lines

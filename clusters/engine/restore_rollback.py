@@ -26,15 +26,15 @@ def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
     """
     if not operation.has_started_restored_members:
         return False
-    tools = wiring.build_backends(planned)
+    backends = wiring.build_backends(planned)
     try:
-        hosts = {host: inspect_host(planned, host, tools) for host in planned.hosts}
+        hosts = {host: inspect_host(planned, host, backends) for host in planned.hosts}
         # Count first: without a quorum, no WAL gets a new term after it was read.
         running = sum(
             is_member_running(planned, m, hosts[m.host]) for m in planned.voters
         )
         return running >= quorum(len(planned.voters)) or any(
-            _had_leader(planned, member, tools) for member in planned.voters
+            _had_leader(planned, member, backends) for member in planned.voters
         )
     except BackendError:
         return True
@@ -57,13 +57,13 @@ def commit_if_started(operation: Operation) -> None:
     definition.apply_step_result(operation, record)
 
 
-def _had_leader(spec: ClusterSpec, member: MemberSpec, tools: Backends) -> bool:
+def _had_leader(spec: ClusterSpec, member: MemberSpec, backends: Backends) -> bool:
     """True as well if that cannot be ruled out."""
-    host = inspect_host(spec, member.host, tools)
+    host = inspect_host(spec, member.host, backends)
     volume = host.volumes.get(spec.volume(member))
     if volume is None or host.image is None:
         return True
-    position = tools.drivers[member.host].wal_position(
+    position = backends.drivers[member.host].wal_position(
         OfflineSnapshotSpec(
             volume=volume.name,
             labels=volume.labels,

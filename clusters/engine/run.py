@@ -36,10 +36,10 @@ def advance_operation(operation_id: uuid.UUID) -> bool:
     if operation is None or shutdown.is_stop_requested():
         return False
     release_if_abandoned(operation)  # its message came again, before the sweep
-    with LivenessLock() as presence:
-        me, lease = current_owner(), wiring.get_lease_duration()
+    with LivenessLock() as liveness:
+        owner, lease = current_owner(), wiring.get_lease_duration()
         crashed = not is_alive(operation.owner)
-        if not operation.claim(me, lease, presence.acquire, crashed=crashed):
+        if not operation.claim(owner, lease, liveness.acquire, crashed=crashed):
             return False
         journal = Journal(operation, lease)
         try:

@@ -83,8 +83,8 @@ class StepRunner:
         """Whoever joined the members' network may have been another container."""
         for record in self.records:
             is_done = record.state == StepState.SUCCEEDED
-            by_me = record.fence == self.journal.operation.fence
-            if record.kind == StepKind.JOIN_NETWORK and is_done and not by_me:
+            by_this_claim = record.fence == self.journal.operation.fence
+            if record.kind == StepKind.JOIN_NETWORK and is_done and not by_this_claim:
                 execute_step(self._job(record))
 
     def _load(self) -> None:
@@ -119,33 +119,33 @@ class StepRunner:
 
     def _check_stop_conditions(self) -> None:
         operation = self.journal.operation
-        asked = self.journal.get_user_requests()
-        if any(asked) and not operation.ending:
-            self._handle_user_requests(asked)
+        requests = self.journal.get_user_requests()
+        if any(requests) and not operation.ending:
+            self._handle_user_requests(requests)
         deadline = operation.deadline
         if deadline and self.journal.now() > deadline and self.failure is None:
-            why = say("The operation exceeded its time limit.")
-            self.failure = Failed(code="deadline", why=why)
+            reason = say("The operation exceeded its time limit.")
+            self.failure = Failed(code="deadline", why=reason)
         if self.failure is not None:
             self.stopping.set()
 
-    def _handle_user_requests(self, asked: UserRequests) -> None:
+    def _handle_user_requests(self, requests: UserRequests) -> None:
         """Stop at the next step, or where every member is there."""
         operation = self.journal.operation
-        if asked.roll_back_member or (asked.cancel and operation.can_cancel):
+        if requests.roll_back_member or (requests.cancel and operation.can_cancel):
             self.stopping.set()
             return
-        course = get_rolling_progress(operation)
-        if course.is_between_turns:
+        progress = get_rolling_progress(operation)
+        if progress.is_between_turns:
             self.stopping.set()
-        elif asked.cancel and course.next is None and not self._logged_too_late:
+        elif requests.cancel and progress.next is None and not self._logged_too_late:
             self._logged_too_late = True
             self.journal.write([log_lines.too_late_to_cancel()])
 
     def _transition(self) -> bool:
         """Nothing runs, and steps have failed, are to be stopped, or are all done."""
         is_complete = self.failure is None and not self._open_records()
-        goes_on = endings.apply_next_move(
+        continues = endings.apply_next_move(
             self.journal, self.failure, self.reports, is_complete=is_complete
         )
         self.failure = None
@@ -155,7 +155,7 @@ class StepRunner:
         if operation.ending and "way_back" in (operation.plan or {}):
             self.spec = get_planned_spec(operation)
         self._load()
-        return goes_on
+        return continues
 
     def _open_records(self) -> list[StepRecord]:
         return [record for record in self.records if record.state in OPEN_STEP_STATES]
@@ -232,10 +232,10 @@ class StepRunner:
             for r in self.records
             if "pinned" in r.result
         }
-        there = plan.get("images", {})
+        planned = plan.get("images", {})
         if self.journal.operation.ending:
-            there = plan.get("way_back_images", there)
-        return {**there, **pulled}
+            planned = plan.get("way_back_images", planned)
+        return {**planned, **pulled}
 
     def _set_progress(
         self, record: StepRecord, numbers: Mapping[str, int | str]
@@ -248,23 +248,23 @@ class StepRunner:
         )
         if not finished:
             self._write_progress()
-        told: list[StepRecord] = []
+        updated: list[StepRecord] = []
         lines: list[LogLine] = []
         try:
             for future in sorted(finished, key=lambda f: self.running[f].seq):
                 record = self.running.pop(future)
                 outcome = self._enforce_timeout(record, future.result())
                 if line := self._apply_outcome(record, outcome):
-                    told.append(record)
+                    updated.append(record)
                     lines.append(line)
         finally:  # what others did is written down whatever became of one
-            self._record(told, lines)
+            self._record(updated, lines)
 
-    def _record(self, told: list[StepRecord], lines: list[LogLine]) -> None:
+    def _record(self, updated: list[StepRecord], lines: list[LogLine]) -> None:
         """One transaction for all that ended while the last one was written."""
-        if told:
-            self.journal.record(told, lines)
-        for record in told:
+        if updated:
+            self.journal.record(updated, lines)
+        for record in updated:
             failpoints.trigger_failpoint(record.kind, "after_record")
             self._apply_result(record)
 
@@ -309,8 +309,8 @@ class StepRunner:
     def _schedule_retry(self, record: StepRecord, outcome: NotYet) -> LogLine | None:
         """Poll a waiting step less often the longer it waits, and log only changes."""
         waited = self._since_start(record).total_seconds()
-        slower = min(waited * _POLL_BACKOFF_FACTOR, _MAX_POLL_SECONDS)
-        pause = max(outcome.retry_in, slower)
+        backoff = min(waited * _POLL_BACKOFF_FACTOR, _MAX_POLL_SECONDS)
+        pause = max(outcome.retry_in, backoff)
         self.not_before[record.seq] = time.monotonic() + pause
         if Text.from_json(record.message) == outcome.why:
             return None

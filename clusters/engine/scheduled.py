@@ -31,14 +31,14 @@ _VERIFY_INTERVAL = timedelta(days=1)
 def start_due_snapshots() -> int:
     """Begin those that are due; how many."""
     now = timezone.now()
-    own = Operation.objects.filter(kind__in=READ_ONLY_KINDS, via=Via.PANEL)
-    own.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
+    automatic = Operation.objects.filter(kind__in=READ_ONLY_KINDS, via=Via.PANEL)
+    automatic.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
         finished_at__lt=now - _HISTORY_LIFETIME
     ).delete()
     due = [row.cluster for row in _schedules() if _is_due(row, now)]
-    why = say("A snapshot is due.")
+    reason = say("A snapshot is due.")
     return sum(
-        _start_operation(cluster, OperationKind.SNAPSHOT, {}, why) for cluster in due
+        _start_operation(cluster, OperationKind.SNAPSHOT, {}, reason) for cluster in due
     )
 
 
@@ -53,9 +53,9 @@ def start_due_verification() -> int:
         newest = _find_snapshot_to_verify(row.cluster, now)
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
             continue
-        why = say("The last test restore was more than a day ago.")
+        reason = say("The last test restore was more than a day ago.")
         if _start_operation(
-            row.cluster, OperationKind.PROVE, {"snapshot": newest.key}, why
+            row.cluster, OperationKind.PROVE, {"snapshot": newest.key}, reason
         ):
             return 1
     return 0
@@ -68,8 +68,8 @@ def _schedules() -> list[SnapshotSchedule]:
 def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
     """The first one only when there was time to write something."""
     cluster = schedule.cluster
-    kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
-    last = kept.aggregate(at=Max("taken_at"))["at"] or cluster.created_at
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
+    last = snapshots.aggregate(at=Max("taken_at"))["at"] or cluster.created_at
     if now - last < timedelta(hours=schedule.hours) or not _is_serving(cluster):
         return False
     return _may_try(cluster, OperationKind.SNAPSHOT, now)
@@ -77,34 +77,34 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
 
 def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
     """The newest snapshot, if none was proven for a day."""
-    kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    if kept.filter(proven_at__gt=now - _VERIFY_INTERVAL).exists():
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    if snapshots.filter(proven_at__gt=now - _VERIFY_INTERVAL).exists():
         return None
-    return kept.filter(is_here=True).order_by("-taken_at").first()
+    return snapshots.filter(is_here=True).order_by("-taken_at").first()
 
 
 def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:
     """One that did not succeed is not repeated immediately."""
-    tried = Operation.objects.filter(cluster=cluster, kind=kind).first()
-    return tried is None or (
-        tried.is_over and now - tried.created_at >= _get_retry_delay(tried)
+    latest = Operation.objects.filter(cluster=cluster, kind=kind).first()
+    return latest is None or (
+        latest.is_over and now - latest.created_at >= _get_retry_delay(latest)
     )
 
 
-def _get_retry_delay(tried: Operation) -> timedelta:
-    if tried.state not in FAILED_STATES:
+def _get_retry_delay(latest: Operation) -> timedelta:
+    if latest.state not in FAILED_STATES:
         return _RETRY_AFTER_PREEMPTION
-    return _RETRY_AFTER_DISMISSAL if tried.dismissed_at else _RETRY_AFTER_FAILURE
+    return _RETRY_AFTER_DISMISSAL if latest.dismissed_at else _RETRY_AFTER_FAILURE
 
 
 def _is_serving(cluster: Cluster) -> bool:
     """One that is down is news already, and its last snapshots are what counts."""
-    seen = getattr(cluster, "observation", None)
-    return seen is not None and bool(seen.facts.get("serving"))
+    observation = getattr(cluster, "observation", None)
+    return observation is not None and bool(observation.facts.get("serving"))
 
 
 def _start_operation(
-    cluster: Cluster, kind: OperationKind, request: Mapping[str, Any], why: Text
+    cluster: Cluster, kind: OperationKind, request: Mapping[str, Any], reason: Text
 ) -> bool:
     """Also while its repair is paused: a snapshot changes nothing about it."""
     earlier = Operation.objects.filter(
@@ -120,7 +120,7 @@ def _start_operation(
                 actor_name="etcdpanel",
                 via=Via.PANEL,
             )
-            Event.first(operation, LogLine(code=f"{kind}_due", text=why))
+            Event.first(operation, LogLine(code=f"{kind}_due", text=reason))
     except IntegrityError:  # somebody changes the cluster just now
         return False
     return True

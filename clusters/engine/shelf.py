@@ -31,9 +31,9 @@ log = logging.getLogger(__name__)
 class SnapshotCatalog:
     """All of them, for the steps of operations and for the regular look."""
 
-    def __init__(self, folder: SnapshotFolder, most_bytes: int) -> None:
+    def __init__(self, folder: SnapshotFolder, max_bytes: int) -> None:
         self.folder = folder
-        self.max_bytes = most_bytes
+        self.max_bytes = max_bytes
 
     def is_usable(self, *, writing: bool = True) -> bool:
         """Whether this process has the panel's snapshot folder; logs why not."""
@@ -68,27 +68,29 @@ class SnapshotCatalog:
 
     def save(
         self,
-        taken: Manifest,
-        pieces: Iterable[bytes],
+        manifest: Manifest,
+        chunks: Iterable[bytes],
         guard: Callable[[], None],
-        complete: Callable[[Manifest], Manifest] = lambda taken: taken,
+        complete: Callable[[Manifest], Manifest] = lambda manifest: manifest,
     ) -> Manifest:
         """Store a new snapshot, without checking the disk cap.
 
         It never replaces another one, so use the key of the returned manifest.
         """
         require_folder(self.folder.root)
-        schedule = SnapshotSchedule.objects.filter(cluster__name=taken.cluster).first()
+        schedule = SnapshotSchedule.objects.filter(
+            cluster__name=manifest.cluster
+        ).first()
         numbered = replace(
-            taken,
-            sequence=self._next_sequence(taken),
+            manifest,
+            sequence=self._next_sequence(manifest),
             schedule_version=schedule.version if schedule else 0,
         )
-        return self.folder.save(numbered, pieces, guard, complete)
+        return self.folder.save(numbered, chunks, guard, complete)
 
-    def _next_sequence(self, taken: Manifest) -> int:
+    def _next_sequence(self, manifest: Manifest) -> int:
         """Rows count too: their files may be at a destination only."""
-        prefix = taken.key.rpartition("-r")[0] + "-r"
+        prefix = manifest.key.rpartition("-r")[0] + "-r"
         rows = Snapshot.objects.filter(key__startswith=prefix)
         keys = self.folder.keys() | set(rows.values_list("key", flat=True))
         suffixes = (
@@ -102,22 +104,22 @@ class SnapshotCatalog:
         """Have one brought that is only at another place, and say how that goes; None
         when it is nowhere."""
         require_folder(self.folder.root)
-        away = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
-        places = list(Place.objects.filter(copies__snapshot__in=away))
-        if not places:
+        remote = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
+        destinations = list(Place.objects.filter(copies__snapshot__in=remote))
+        if not destinations:
             return None
-        away.update(wanted_here=True)
-        if all(place.code for place in places):
+        remote.update(wanted_here=True)
+        if all(destination.code for destination in destinations):
             return say(
                 "The snapshot is at the destination {place}: {why}",
-                place=places[0].name,
-                why=Text.from_json(places[0].reason),
+                place=destinations[0].name,
+                why=Text.from_json(destinations[0].reason),
             )
         return say("The snapshot is being copied to the panel's disk.")
 
-    def record_verification(self, key: str, proof: Mapping[str, Any]) -> None:
+    def record_verification(self, key: str, verification: Mapping[str, Any]) -> None:
         """Keep what came of a trial beside the snapshot, and in the table."""
-        self._update_manifest(key, proof=proof)
+        self._update_manifest(key, proof=verification)
 
     @transaction.atomic
     def _update_manifest(self, key: str, **changes: Any) -> None:
@@ -160,9 +162,9 @@ class SnapshotCatalog:
 
     def _record_key_drops(self, clusters: SnapshotsByCluster) -> None:
         """The protection must outlast the later snapshot that revealed the drop."""
-        for taken in clusters.values():
-            drops = key_drops(taken)
-            for one in taken:
+        for snapshots in clusters.values():
+            drops = key_drops(snapshots)
+            for one in snapshots:
                 if one.key in drops and not one.keys_dropped_at:
                     self._record_key_drop(one.key, drops[one.key])
 
@@ -183,15 +185,15 @@ class SnapshotCatalog:
         require_folder(self.folder.root, writing=False)
         rows = Snapshot.objects.order_by()
         known = dict(rows.values_list("key", "is_here"))
-        there = self.folder.keys()
-        self._mark_missing({key for key, is_here in known.items() if is_here} - there)
-        away = {key for key, is_here in known.items() if not is_here}
-        for key in away & there:  # unless it is on its way out
+        on_disk = self.folder.keys()
+        self._mark_missing({key for key, is_here in known.items() if is_here} - on_disk)
+        remote = {key for key, is_here in known.items() if not is_here}
+        for key in remote & on_disk:  # unless it is on its way out
             rows.filter(key=key, is_settled=True).update(
                 is_here=True, wanted_here=False
             )
         found = (
-            (key, self.folder.manifest(key)) for key in sorted(there - known.keys())
+            (key, self.folder.manifest(key)) for key in sorted(on_disk - known.keys())
         )
         new = [Snapshot.of(key, manifest) for key, manifest in found if manifest]
         Snapshot.objects.bulk_create(new, ignore_conflicts=True)
@@ -200,8 +202,10 @@ class SnapshotCatalog:
         """Files that somebody took away may still be at another place."""
         for key in gone:
             Snapshot.objects.filter(key=key).update(is_here=False)
-        nowhere = Snapshot.objects.filter(is_here=False, is_settled=True, copies=None)
-        nowhere.delete()
+        without_files = Snapshot.objects.filter(
+            is_here=False, is_settled=True, copies=None
+        )
+        without_files.delete()
 
     def _apply_pending_changes(self) -> None:
         """Deletions come first: writing a pin needs free space."""
@@ -238,8 +242,10 @@ class SnapshotCatalog:
             return
         running = Operation.objects.filter(state__in=ACTIVE_STATES)
         busy = {str(pk) for pk in running.values_list("cluster", flat=True)} - {idle}
-        coming = Snapshot.objects.filter(wanted_here=True).values_list("key", flat=True)
-        for key in unfinished - set(coming):
+        downloading = Snapshot.objects.filter(wanted_here=True).values_list(
+            "key", flat=True
+        )
+        for key in unfinished - set(downloading):
             if key.partition("/")[0] not in busy:
                 with _logging_failure(key):
                     self.folder.clean_up(key)

@@ -17,8 +17,8 @@ from clusters.core.text import Text, say
 
 def diagnose_unresponsive_member(
     member: MemberSpec,
-    said: MemberReport,
-    seen: ObservedInstance | None,
+    report: MemberReport,
+    instance: ObservedInstance | None,
     *,
     is_peer_silent: bool,
 ) -> dict[str, Any]:
@@ -26,14 +26,16 @@ def diagnose_unresponsive_member(
 
     The result is empty for any other member.
     """
-    if said.port_holder:
+    if report.port_holder:
         return _build_facts(
             IssueCode.FOREIGN_PROCESS,
-            describe_port_holders([member.client_port], [PortHolder(said.port_holder)]),
+            describe_port_holders(
+                [member.client_port], [PortHolder(report.port_holder)]
+            ),
             say("Stop it, or move it to another port. The member needs this port."),
         )
-    is_running = seen is not None and seen.state == RunState.RUNNING
-    if said.error != NO_ANSWER or not is_running or not is_peer_silent:
+    is_running = instance is not None and instance.state == RunState.RUNNING
+    if report.error != NO_ANSWER or not is_running or not is_peer_silent:
         return {}
     return _build_facts(
         "frozen",
@@ -45,5 +47,5 @@ def diagnose_unresponsive_member(
     )
 
 
-def _build_facts(cause: str, why: Text, advice: Text) -> dict[str, Any]:
-    return {"why": why.as_json(), "advice": advice.as_json(), "cause": cause}
+def _build_facts(cause: str, reason: Text, advice: Text) -> dict[str, Any]:
+    return {"why": reason.as_json(), "advice": advice.as_json(), "cause": cause}

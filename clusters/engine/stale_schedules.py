@@ -19,15 +19,17 @@ def mark_stale_schedules(root: Path) -> None:
     """Schedules are read last, so one that is saved meanwhile does not look stale."""
     stored = read_json(root / _FILE)
     recorded = {c: entry for c, entry in stored.items() if _is_entry(entry)}
-    seen: dict[str, float] = {c: entry["version"] for c, entry in recorded.items()}
+    versions: dict[str, float] = {c: entry["version"] for c, entry in recorded.items()}
     manifests = Snapshot.objects.values_list("cluster_uuid", "manifest")
     for cluster, manifest in manifests:
-        seen[cluster] = max(seen.get(cluster, 0), manifest.get("schedule_version", 0))
+        versions[cluster] = max(
+            versions.get(cluster, 0), manifest.get("schedule_version", 0)
+        )
     entries = {c: {**entry, "removed": True} for c, entry in recorded.items()}
     for row in SnapshotSchedule.objects.all():
         cluster = str(row.pk)
         was_removed = recorded.get(cluster) == {"version": row.version, "removed": True}
-        if not was_removed and seen.get(cluster, 0) <= row.version:
+        if not was_removed and versions.get(cluster, 0) <= row.version:
             entries[cluster] = {"version": row.version}
         elif not row.is_stale:
             unchanged = SnapshotSchedule.objects.filter(pk=row.pk, version=row.version)

@@ -6,27 +6,27 @@ from clusters.core.request import StoreCandidate
 from clusters.drivers.base import NetworkDriver
 
 
-def resolve_store_url(offer: StoreCandidate, driver: NetworkDriver | None) -> str:
+def resolve_store_url(candidate: StoreCandidate, driver: NetworkDriver | None) -> str:
     """The URL at which this process reaches a store of this panel.
 
     A panel inside a container dials containers by name, not by published ports.
     """
-    address = parse_url(offer.panel_url)
+    address = parse_url(candidate.panel_url)
     if driver is None or address is None:
-        return offer.panel_url
+        return candidate.panel_url
     published = f"{address.host}:{address.port}"
-    return f"http://{driver.endpoint(offer.name, published)}"
+    return f"http://{driver.endpoint(candidate.name, published)}"
 
 
 def resolve_unregistered_store_url(
-    ticket: DiscoveryConfig, network: str, driver: NetworkDriver | None
+    discovery_config: DiscoveryConfig, network: str, driver: NetworkDriver | None
 ) -> str:
     """The same for a store that this panel does not know.
 
     Members dial it by the name of a container; the panel, by that container's address.
     """
-    where = parse_url(ticket.url)
-    if where is None or driver is None or not network or "." in where.host:
-        return origin_of(ticket.url)
-    found = driver.address_of(network, where.host)
-    return f"{where.scheme}://{found}:{where.port}" if found else where.origin
+    url = parse_url(discovery_config.url)
+    if url is None or driver is None or not network or "." in url.host:
+        return origin_of(discovery_config.url)
+    found = driver.address_of(network, url.host)
+    return f"{url.scheme}://{found}:{url.port}" if found else url.origin

@@ -13,7 +13,7 @@ from clusters.models.operation import ACTIVE_STATES
 
 
 def reallocate_subnet(
-    cluster: Cluster, spec: ClusterSpec, tools: Backends
+    cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
     """The definition on a subnet that is free on its host.
 
@@ -22,13 +22,13 @@ def reallocate_subnet(
     """
     if spec.ticket.dns != DnsKind.MANAGED or _is_user_chosen(cluster):
         return spec
-    driver = networks_of(tools.drivers[spec.hosts[0]])
-    made = driver.find_network(spec.network_name)
-    if made is not None and made.belongs_to(tools.installation, spec.name):
+    driver = networks_of(backends.drivers[spec.hosts[0]])
+    network = driver.find_network(spec.network_name)
+    if network is not None and network.belongs_to(backends.installation, spec.name):
         return spec  # by an attempt before, with these addresses
     taken = driver.subnets()
-    lent = Cluster.objects.exclude(pk=cluster.pk).exclude(ticket={})
-    others = [t["subnet"] for t in lent.values_list("ticket", flat=True)]
+    other_clusters = Cluster.objects.exclude(pk=cluster.pk).exclude(ticket={})
+    others = [t["subnet"] for t in other_clusters.values_list("ticket", flat=True)]
     subnet = free_subnet([*taken, *filter(None, others)], spec.name)
     if subnet is None or subnet == spec.ticket.subnet:
         return spec
@@ -36,16 +36,18 @@ def reallocate_subnet(
 
 
 def _is_user_chosen(cluster: Cluster) -> bool:
-    asked = Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).first()
-    if asked is None:
+    operation = Operation.objects.filter(
+        cluster=cluster, state__in=ACTIVE_STATES
+    ).first()
+    if operation is None:
         return False
-    discovery = ClusterRequest.from_json(asked.request).discovery
+    discovery = ClusterRequest.from_json(operation.request).discovery
     return bool(discovery.subnet or discovery.addresses)
 
 
 def _with_subnet(spec: ClusterSpec, subnet: str) -> ClusterSpec:
     dns_address, addresses = allocate_addresses(subnet, len(spec.members))
-    ticket = replace(
+    discovery_config = replace(
         spec.ticket,
         subnet=subnet,
         dns_address=dns_address,
@@ -55,4 +57,4 @@ def _with_subnet(spec: ClusterSpec, subnet: str) -> ClusterSpec:
         replace(member, address=address)
         for member, address in zip(spec.members, addresses, strict=True)
     )
-    return replace(spec, ticket=ticket, members=members)
+    return replace(spec, ticket=discovery_config, members=members)

@@ -68,19 +68,19 @@ class Checked(NamedTuple):
     has_started_repair: bool
 
 
-def enqueue_due_operations(ring: Enqueue) -> int:
+def enqueue_due_operations(enqueue: Enqueue) -> int:
     """Free what dead owners held and ring for all that waits; how many were rung."""
     if not release_abandoned_operations():
         return 0
-    rung = 0
-    quiet = Q(rung_at=None) | Q(rung_at__lt=Now() - REENQUEUE_AFTER)
-    waiting = Operation.claimable().filter(quiet).order_by("next_run_at")
+    count = 0
+    not_enqueued = Q(rung_at=None) | Q(rung_at__lt=Now() - REENQUEUE_AFTER)
+    waiting = Operation.claimable().filter(not_enqueued).order_by("next_run_at")
     for pk in waiting.values_list("pk", flat=True)[:100]:
-        mine = Operation.objects.filter(quiet, pk=pk)
-        if mine.update(rung_at=Now()):
-            ring(pk)
-            rung += 1
-    return rung
+        owned = Operation.objects.filter(not_enqueued, pk=pk)
+        if owned.update(rung_at=Now()):
+            enqueue(pk)
+            count += 1
+    return count
 
 
 def get_pending_checks() -> tuple[uuid.UUID, ...]:
@@ -99,8 +99,8 @@ def get_pending_tokens() -> tuple[uuid.UUID, ...]:
 
 def is_overdue() -> bool:
     """Whether the hosts were not looked at for long; everybody's looks count."""
-    looks = Observation.objects.filter(host__isnull=False)
-    recent = looks.filter(seen_at__gt=Now() - OVERDUE)
+    observations = Observation.objects.filter(host__isnull=False)
+    recent = observations.filter(seen_at__gt=Now() - OVERDUE)
     return Host.objects.exists() and not recent.exists()
 
 
@@ -149,8 +149,10 @@ def check_cluster(cluster_id: uuid.UUID, *, may_repair: bool) -> Checked | None:
     """
     for cluster in claims.monitored_clusters().filter(pk=cluster_id):
         with isolate_errors(cluster):
-            seen = watch.observe_cluster(cluster)
-            return Checked(seen, may_repair and _repair_if_needed(cluster, seen))
+            observed = watch.observe_cluster(cluster)
+            return Checked(
+                observed, may_repair and _repair_if_needed(cluster, observed)
+            )
     return None
 
 
@@ -172,36 +174,36 @@ def _check_all(
         return sum(threads.map(check_in_thread, cluster_ids))
 
 
-def _repair_if_needed(cluster: Cluster, seen: ObservedCluster) -> bool:
+def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     """Start the repair or maintenance that is due; return whether one was started."""
     if cluster.hands_off or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()
-    if names := _find_members_to_restart(cluster, spec, seen):
-        why = say("A member of {name} stopped. Its data is intact.", name=spec.name)
+    if names := _find_members_to_restart(cluster, spec, observed):
+        reason = say("A member of {name} stopped. Its data is intact.", name=spec.name)
         return _start_repair(
-            cluster, why, repairs.collect_exits(cluster, spec, seen, names)
+            cluster, reason, repairs.collect_exits(cluster, spec, observed, names)
         )
-    if joining := joining_members(spec, seen):
-        names_told = ", ".join(member.name for member in joining)
-        why = say(
+    if joining := joining_members(spec, observed):
+        joining_names = ", ".join(member.name for member in joining)
+        reason = say(
             "{names} joined as a learner and has not been promoted yet.",
-            names=names_told,
+            names=joining_names,
         )
-        return _start_repair(cluster, why)
-    if any(dns_repair_steps(spec, seen)):
-        why = say("The name server of {name} stopped.", name=spec.name)
-        return _start_repair(cluster, why)
-    own = (
+        return _start_repair(cluster, reason)
+    if any(dns_repair_steps(spec, observed)):
+        reason = say("The name server of {name} stopped.", name=spec.name)
+        return _start_repair(cluster, reason)
+    automations = (
         automation.replace_lost_member,
         automation.remove_old_data,
         automation.free_space_if_due,
     )
-    return any(begun(cluster, spec) for begun in own)
+    return any(begun(cluster, spec) for begun in automations)
 
 
 def _find_members_to_restart(
-    cluster: Cluster, spec: ClusterSpec, seen: ObservedCluster
+    cluster: Cluster, spec: ClusterSpec, observed: ObservedCluster
 ) -> set[str]:
     """The names of members to restart; those in containers only when seen stopped
     twice.
@@ -209,30 +211,30 @@ def _find_members_to_restart(
     An engine that shuts down stops its containers while it still answers, and would
     keep down what is started in between.
     """
-    missing = {member.name for member in restartable_members(spec, seen)}
+    missing = {member.name for member in restartable_members(spec, observed)}
     if not spec.capabilities.restarts_members:
         return missing
-    lasts = Observation.objects.filter(
+    lasting = Observation.objects.filter(
         member__cluster=cluster, since__lte=Now() - ENGINE_GRACE_PERIOD
     )
-    return missing.intersection(lasts.values_list("member__name", flat=True))
+    return missing.intersection(lasting.values_list("member__name", flat=True))
 
 
 def _start_repair(
-    cluster: Cluster, why: Text, ends: tuple[repairs.MemberExit, ...] = ()
+    cluster: Cluster, reason: Text, exits: tuple[repairs.MemberExit, ...] = ()
 ) -> bool:
     """Start a repair, unless the cluster never formed or repairs do not help."""
     if not _may_repair(cluster):
         return False
-    needed = LogLine(code="repair_needed", text=why)
+    needed = LogLine(code="repair_needed", text=reason)
     return automation.start_automatic_operation(
         cluster,
         OperationKind.REPAIR,
         {},
         needed,
-        *(end.as_line() for end in ends),
-        explanation=repairs.format_exits(ends).as_json() if ends else {},
-        evidence=repairs.collect_exit_evidence(ends),
+        *(member_exit.as_line() for member_exit in exits),
+        explanation=repairs.format_exits(exits).as_json() if exits else {},
+        evidence=repairs.collect_exit_evidence(exits),
     )
 
 

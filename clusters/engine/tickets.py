@@ -34,12 +34,12 @@ def with_fresh_token(spec: ClusterSpec) -> ClusterSpec:
 
     A token that a person brought stays; the public service chooses its own later.
     """
-    chooses = spec.bootstrap in BY_REGISTRY
-    chooses &= spec.bootstrap != BootstrapMode.DISCOVERY_PUBLIC
-    if not chooses or spec.ticket.is_own:
+    panel_chooses = spec.bootstrap in BY_REGISTRY
+    panel_chooses &= spec.bootstrap != BootstrapMode.DISCOVERY_PUBLIC
+    if not panel_chooses or spec.ticket.is_own:
         return spec
-    ticket = with_token(spec.ticket, spec.bootstrap, uuid.uuid4().hex)
-    return replace(spec, ticket=ticket)
+    discovery_config = with_token(spec.ticket, spec.bootstrap, uuid.uuid4().hex)
+    return replace(spec, ticket=discovery_config)
 
 
 def save_discovery_config(
@@ -79,7 +79,7 @@ def get_token_address(spec: ClusterSpec) -> str:
 def claim_token(operation: Operation, spec: ClusterSpec) -> None:
     """Mark the token as this operation's, unless it is used up."""
     is_public = spec.bootstrap == BootstrapMode.DISCOVERY_PUBLIC
-    mine = {
+    claim = {
         "state": TokenState.IN_USE,
         "operation": operation,
         "cluster_name": spec.name,
@@ -88,7 +88,7 @@ def claim_token(operation: Operation, spec: ClusterSpec) -> None:
     row, is_new = DiscoveryToken.objects.get_or_create(
         address=get_token_address(spec),
         defaults={
-            **mine,
+            **claim,
             "mode": spec.bootstrap,
             "store": Store.objects.filter(name=spec.ticket.store).first(),
             "place": get_discovery_target(spec),
@@ -99,38 +99,38 @@ def claim_token(operation: Operation, spec: ClusterSpec) -> None:
     )
     if not is_new:
         fresh = DiscoveryToken.objects.filter(pk=row.pk, state=TokenState.FRESH)
-        fresh.update(**mine)
+        fresh.update(**claim)
 
 
 def find_previous_use(spec: ClusterSpec) -> DiscoveryToken | None:
     """Who had the token of a definition before, if it is not free any more."""
     rows = DiscoveryToken.objects.filter(address=get_token_address(spec) or None)
-    mine = Q(state=TokenState.IN_USE, cluster_name=spec.name)
-    return rows.exclude(Q(state=TokenState.FRESH) | mine).first()
+    own_claim = Q(state=TokenState.IN_USE, cluster_name=spec.name)
+    return rows.exclude(Q(state=TokenState.FRESH) | own_claim).first()
 
 
-def record_cluster_registrations(spec: ClusterSpec, seen: ObservedToken) -> None:
+def record_cluster_registrations(spec: ClusterSpec, observed: ObservedToken) -> None:
     """Keep who has registered, for the pages of tokens."""
     token = DiscoveryToken.objects.filter(
         address=get_token_address(spec) or None
     ).first()
     if token is not None:
-        record_token_registrations(token, seen)
+        record_token_registrations(token, observed)
 
 
-def record_token_registrations(token: DiscoveryToken, seen: ObservedToken) -> None:
+def record_token_registrations(token: DiscoveryToken, observed: ObservedToken) -> None:
     """The same; a token that was given to a script is used from now on."""
-    kept = [
+    registrations = [
         {
             "member_id": registered.member_id,
             "name": registered.name,
             "peer_urls": list(registered.peer_urls),
         }
-        for registered in seen.registrations
+        for registered in observed.registrations
     ]
     rows = DiscoveryToken.objects.filter(pk=token.pk)
-    rows.update(registrations=kept, seen_at=timezone.now())
-    if kept:
+    rows.update(registrations=registrations, seen_at=timezone.now())
+    if registrations:
         rows.filter(state=TokenState.FRESH).update(state=TokenState.USED)
 
 
@@ -140,15 +140,17 @@ def release_token(operation: Operation, ended: str) -> None:
 
     A user's own token that was not used stays available.
     """
-    mine = DiscoveryToken.objects.filter(operation=operation, state=TokenState.IN_USE)
+    claimed = DiscoveryToken.objects.filter(
+        operation=operation, state=TokenState.IN_USE
+    )
     prepared = StepRecord.objects.filter(
         operation=operation, kind=StepKind.PREPARE_DISCOVERY, started_at__isnull=False
     )
     if not prepared.exists():
         as_before = {"state": TokenState.FRESH, "cluster_name": "", "operation": None}
-        mine.filter(is_own=True).update(**as_before)
+        claimed.filter(is_own=True).update(**as_before)
     used = ended == OperationState.SUCCEEDED
-    mine.update(state=TokenState.USED if used else TokenState.BURNT)
+    claimed.update(state=TokenState.USED if used else TokenState.BURNT)
 
 
 def _save_config(operation: Operation, spec: ClusterSpec) -> None:

@@ -75,5 +75,5 @@ def _get_external_url(store: Store, reached_as: str) -> str:
 
 def _finish_request(token: DiscoveryToken, **changes: object) -> bool:
     """False when the token is no longer requested."""
-    asked = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
-    return asked.update(**changes) > 0
+    pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
+    return pending.update(**changes) > 0

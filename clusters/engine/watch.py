@@ -99,10 +99,10 @@ def observe_host(
         facts = replace(driver.facts(), repository=wiring.repository_of(host))
         listing = lister(driver, installation) if facts.usable else None
     if facts.usable:
-        left = orphans.remove_safe_orphans(
+        remaining = orphans.remove_safe_orphans(
             orphans.find_orphans(host, listing), host, driver
         )
-        facts = replace(facts, orphans=left)
+        facts = replace(facts, orphans=remaining)
         _store_engine_id(host, facts)
         left_behind.remove_stale_members(host, driver)
     status = "usable" if facts.usable else "unusable"
@@ -126,16 +126,16 @@ def observe_cluster(
     start = CheckStart.read(cluster)
     members = _members(cluster)
     spec = cluster.to_spec(members)
-    tools = wiring.build_backends(spec)
+    backends = wiring.build_backends(spec)
     with network_call():
-        seen = inspect_hosts(cluster, spec, tools)
-        probes = probe_etcd(spec, tools, heard)
-    if outdated.store_adopted_ids(cluster, spec, seen, probes.reports):
+        observed = inspect_hosts(cluster, spec, backends)
+        probes = probe_etcd(spec, backends, heard)
+    if outdated.store_adopted_ids(cluster, spec, observed, probes.reports):
         members = _members(cluster)
         spec = cluster.to_spec(members)
-    check = Check(cluster, spec, members, tools.drivers, start)
-    results.store([evaluate(check, seen, probes)], wait=True)
-    return seen
+    check = Check(cluster, spec, members, backends.drivers, start)
+    results.store([evaluate(check, observed, probes)], wait=True)
+    return observed
 
 
 def _members(cluster: Cluster) -> list[Member]:
@@ -143,21 +143,23 @@ def _members(cluster: Cluster) -> list[Member]:
 
 
 def inspect_hosts(
-    cluster: Cluster, spec: ClusterSpec, tools: Backends
+    cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ObservedCluster:
     """Return the cluster's instances and volumes, and rejoin its network if needed."""
-    seen = inspect_volume_data(cluster, spec, tools, observe(spec, tools))
-    _rejoin_networks(spec, tools, seen)
-    return seen
+    observed = inspect_volume_data(cluster, spec, backends, observe(spec, backends))
+    _rejoin_networks(spec, backends, observed)
+    return observed
 
 
 def probe_etcd(
-    spec: ClusterSpec, tools: Backends, heard: Mapping[str, MemberReport] = _NO_REPORTS
+    spec: ClusterSpec,
+    backends: Backends,
+    heard: Mapping[str, MemberReport] = _NO_REPORTS,
 ) -> EtcdProbes:
     """Probe the members and proxies, without using the database."""
-    etcd = tools.etcd(spec)
-    all_heard = heard.keys() >= {member.name for member in spec.peers}
-    reports = heard if all_heard else probe_members(spec, tools)
+    etcd = backends.etcd(spec)
+    has_all_reports = heard.keys() >= {member.name for member in spec.peers}
+    reports = heard if has_all_reports else probe_members(spec, backends)
     return EtcdProbes(
         reports=reports,
         silent_peers=silent_peers(etcd, {m.name: reports[m.name] for m in spec.peers}),
@@ -175,47 +177,53 @@ def silent_peers(
     )
 
 
-def evaluate(check: Check, seen: ObservedCluster, probes: EtcdProbes) -> CheckResult:
+def evaluate(
+    check: Check, observed: ObservedCluster, probes: EtcdProbes
+) -> CheckResult:
     """Return the status of each member and of the cluster.
 
     Hosts are only called for a member that is down or a definition that looks outdated.
     """
     cluster, spec = check.cluster, check.spec
-    ours = verify_reports(cluster, spec, seen, probes.reports)
+    verified = verify_reports(cluster, spec, observed, probes.reports)
     members, observations = [], []
     for row in check.members:
         member = spec.member(row.name)
         driver = check.drivers[member.host]
         if member.role == Role.PROXY:
             is_proxy = probes.proxies[row.name]
-            observations.append(_proxy(row, spec, seen, driver, is_proxy=is_proxy))
+            observations.append(_proxy(row, spec, observed, driver, is_proxy=is_proxy))
             continue
         if member.waits_to_join and not member.counts:
             continue  # there is nothing of it yet, or nothing any more
-        report = ours.reports[row.name]
-        status = _status(spec, member, seen, report)
-        facts = _member_facts(spec, member, seen, ours.reports)
-        instance = _instance(spec, member, seen)
+        report = verified.reports[row.name]
+        status = _status(spec, member, observed, report)
+        facts = _member_facts(spec, member, observed, verified.reports)
+        instance = _instance(spec, member, observed)
         is_peer_silent = row.name in probes.silent_peers
         silence = diagnose_unresponsive_member(
             member, report, instance, is_peer_silent=is_peer_silent
         )
         facts |= silence or diagnose_down_member(row, status, instance, driver)
-        facts |= diagnose_member_data(spec, member, seen, hands_off=cluster.hands_off)
+        facts |= diagnose_member_data(
+            spec, member, observed, hands_off=cluster.hands_off
+        )
         if member.is_stopped and not report.reachable:
             facts |= _stopped_by_user_facts(row)
         observations.append(Observation(member=row, status=status.value, facts=facts))
         if member.counts:
             now = _build_member_state(row.name, status, report, facts)
             members.append(replace(now, is_stopped=member.is_stopped))
-    return _store_cluster_health(check, seen, ours, members, tuple(observations))
+    return _store_cluster_health(
+        check, observed, verified, members, tuple(observations)
+    )
 
 
-def instance_signature(seen: ObservedCluster) -> int:
+def instance_signature(observed: ObservedCluster) -> int:
     """Return a checksum that changes when a member is restarted or reconfigured."""
     details = sorted(
         (instance.id, instance.started_at, instance.restart_policy)
-        for host in seen.hosts.values()
+        for host in observed.hosts.values()
         for instance in host.instances.values()
     )
     return zlib.crc32(repr(details).encode())
@@ -224,47 +232,53 @@ def instance_signature(seen: ObservedCluster) -> int:
 def _stopped_by_user_facts(row: Member) -> dict[str, Any]:
     """What is said of a member that a person has stopped, instead of how it ended."""
     when = row.stopped_at.strftime("%Y-%m-%d %H:%M") if row.stopped_at else ""
-    why = say(
+    reason = say(
         "Stopped by {who} ({when} UTC). The panel will not restart the member until a "
         "user starts it.",
         who=row.stopped_by,
         when=when,
     )
-    return {"why": why.as_json(), "advice": None, "cause": "stopped", "evidence": []}
+    return {"why": reason.as_json(), "advice": None, "cause": "stopped", "evidence": []}
 
 
 def _proxy(
     row: Member,
     spec: ClusterSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     driver: Driver,
     *,
     is_proxy: bool | None,
 ) -> Observation:
     """A proxy is no part of the quorum, so it says nothing of the cluster's state."""
     member = spec.member(row.name)
-    silent = MemberReport(endpoint=spec.endpoint(member), reachable=False)
-    status = MemberStatus.PROXY if is_proxy else _status(spec, member, seen, silent)
-    facts = _member_facts(spec, member, seen, {member.name: silent})
-    facts |= diagnose_down_member(row, status, _instance(spec, member, seen), driver)
+    unreachable = MemberReport(endpoint=spec.endpoint(member), reachable=False)
+    status = (
+        MemberStatus.PROXY if is_proxy else _status(spec, member, observed, unreachable)
+    )
+    facts = _member_facts(spec, member, observed, {member.name: unreachable})
+    facts |= diagnose_down_member(
+        row, status, _instance(spec, member, observed), driver
+    )
     facts["role"] = Role.PROXY.value
     return Observation(member=row, status=status.value, facts=facts)
 
 
-def _rejoin_networks(spec: ClusterSpec, tools: Backends, seen: ObservedCluster) -> None:
+def _rejoin_networks(
+    spec: ClusterSpec, backends: Backends, observed: ObservedCluster
+) -> None:
     """Reconnect the panel's own container to the networks of its clusters.
 
     A recreated container is on none of them and could not reach members by name.
     """
-    for host in seen.hosts.values():
+    for host in observed.hosts.values():
         if not host.panel_inside or host.panel_on_network or host.network is None:
             continue
         if spec.owns_network and not host.network.belongs_to(
-            seen.installation, spec.name
+            observed.installation, spec.name
         ):
             continue
         try:
-            networks_of(tools.drivers[host.name]).join_network(spec.network_name)
+            networks_of(backends.drivers[host.name]).join_network(spec.network_name)
         except BackendError as error:
             log.warning(
                 "The panel could not join the network of %s: %s", spec.name, error
@@ -274,15 +288,15 @@ def _rejoin_networks(spec: ClusterSpec, tools: Backends, seen: ObservedCluster) 
 def _status(
     spec: ClusterSpec,
     member: MemberSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     report: MemberReport,
 ) -> MemberStatus:
-    host = seen.hosts[member.host]
+    host = observed.hosts[member.host]
     if not host.facts.usable and not report.reachable:
         return MemberStatus.UNREACHABLE
     status = member_status(
-        _instance(spec, member, seen),
-        has_data=find_data_volume(spec, member, seen) is not None,
+        _instance(spec, member, observed),
+        has_data=find_data_volume(spec, member, observed) is not None,
         report=report,
     )
     is_taken = report.port_holder and status == MemberStatus.UNSTARTED
@@ -290,19 +304,19 @@ def _status(
 
 
 def _instance(
-    spec: ClusterSpec, member: MemberSpec, seen: ObservedCluster
+    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> ObservedInstance | None:
-    return seen.hosts[member.host].instances.get(spec.instance(member))
+    return observed.hosts[member.host].instances.get(spec.instance(member))
 
 
 def _member_facts(
     spec: ClusterSpec,
     member: MemberSpec,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> dict[str, Any]:
     report = reports[member.name]
-    instance = _instance(spec, member, seen)
+    instance = _instance(spec, member, observed)
     facts: dict[str, Any] = {
         "started_at": instance.started_at if instance else "",
         "exit_code": _exit_code(instance),
@@ -354,8 +368,8 @@ def _build_member_state(
 
 def _store_cluster_health(
     check: Check,
-    seen: ObservedCluster,
-    ours: CheckedReports,
+    observed: ObservedCluster,
+    verified: CheckedReports,
     members: Sequence[MemberHealth],
     observations: tuple[Observation, ...],
 ) -> CheckResult:
@@ -364,49 +378,54 @@ def _store_cluster_health(
     before = RevisionWatermark.from_facts(check.start.previous)
     known = get_expected_cluster_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
-    reached = before.advance(_revision(ours), timezone.now().isoformat())
-    odd = () if check.is_quick else find_divergent_members(cluster)
+    reached = before.advance(_revision(verified), timezone.now().isoformat())
+    divergent = () if check.is_quick else find_divergent_members(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost
-    login = find_auth_issues(ours.reports, has_login=has_login, is_lost=is_lost)
-    found = (*find_health_issues(spec, ours, known, emptied, reached, odd), *login)
+    login = find_auth_issues(
+        verified.reports, has_login=has_login, is_undecryptable=is_lost
+    )
+    found = (
+        *find_health_issues(spec, verified, known, emptied, reached, divergent),
+        *login,
+    )
     stale = (
         None
         if check.is_quick
-        else outdated.detect_outdated(cluster, spec, seen, ours.reports)
+        else outdated.detect_outdated(cluster, spec, observed, verified.reports)
     )
     found = (OUTDATED_ISSUE, *found) if stale else found
-    space = get_space_usage(spec, ours.reports)
-    quota = propose_quota(cluster, space, _revision(ours))
-    found = tuple(with_quota_advice(concern, spec.name, quota) for concern in found)
-    is_whole = all(member.serves for member in members)
-    restarts = is_whole or _restarts_automatically(cluster)
-    judged = summarize_health(members, found, restarts=restarts)
-    if judged.state == ClusterState.HEALTHY:
-        judged = replace(judged, why=shared_host_note(spec))
+    space = get_space_usage(spec, verified.reports)
+    quota = propose_quota(cluster, space, _revision(verified))
+    found = tuple(with_quota_advice(issue, spec.name, quota) for issue in found)
+    all_serve = all(member.serves for member in members)
+    restarts = all_serve or _restarts_automatically(cluster)
+    summary = summarize_health(members, found, restarts=restarts)
+    if summary.state == ClusterState.HEALTHY:
+        summary = replace(summary, why=shared_host_note(spec))
     found_drift = describe_drift(
-        spec, seen, ours, known, _next_version(cluster, spec, ours)
+        spec, observed, verified, known, _next_version(cluster, spec, verified)
     )
-    facts = judged.as_json() | {
+    facts = summary.as_json() | {
         "brief": build_health_brief(
-            judged, members, found, restarts=restarts
+            summary, members, found, restarts=restarts
         ).as_json(),
         "serving": sum(member.serves for member in members),
         "db_size": max(
-            (r.db_size for r in ours.reports.values() if r.serves), default=None
+            (r.db_size for r in verified.reports.values() if r.serves), default=None
         ),
         "space": asdict(space) if space else None,
-        "found_id": as_hex(ours.found_id) if ours.found_id else "",
+        "found_id": as_hex(verified.found_id) if verified.found_id else "",
         "drift": [line.as_json() for line in found_drift],
-        "odd": odd,
-        "corrupt": corrupt_members(spec, ours.reports),
+        "odd": divergent,
+        "corrupt": corrupt_members(spec, verified.reports),
         "proposed_quota": quota,
         "authentication": max(
-            (r.wants_login for r in ours.reports.values() if r.serves), default=None
+            (r.wants_login for r in verified.reports.values() if r.serves), default=None
         ),
-        "instances": instance_signature(seen),
+        "instances": instance_signature(observed),
         "by_hand": _serialize_external_changes(
-            find_membership_drift(spec, ours, known)
+            find_membership_drift(spec, verified, known)
         ),
         "outdated": stale.as_json() if stale else None,
     }
@@ -419,7 +438,7 @@ def _store_cluster_health(
         cluster=cluster,
         start=check.start,
         observation=Observation(
-            cluster=cluster, status=judged.state.value, facts=facts
+            cluster=cluster, status=summary.state.value, facts=facts
         ),
         members=observations,
         reached=reached,
@@ -435,10 +454,12 @@ def _is_login_lost(cluster: Cluster) -> bool:
     return False
 
 
-def _next_version(cluster: Cluster, spec: ClusterSpec, ours: CheckedReports) -> str:
+def _next_version(cluster: Cluster, spec: ClusterSpec, verified: CheckedReports) -> str:
     """Return the version that an upgrade is installing, or has installed since this
     check began. It is only read if a member runs another one than `spec` has."""
-    if all(report.version in {"", spec.version} for report in ours.reports.values()):
+    if all(
+        report.version in {"", spec.version} for report in verified.reports.values()
+    ):
         return ""
     running = Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).first()
     if running and "version_then" in running.request:
@@ -449,17 +470,19 @@ def _next_version(cluster: Cluster, spec: ClusterSpec, ours: CheckedReports) -> 
 
 def _serialize_external_changes(found: MembershipDrift) -> dict[str, Any]:
     """Whom somebody has added or removed, as an operation needs it that aligns them."""
-    strangers = [
+    unknown_members = [
         {"id": as_hex(m.id), "name": m.name, "url": next(iter(m.peer_urls), "")}
         for m in found.unknown
     ]
-    return {"strangers": strangers, "missing": list(found.missing)}
+    return {"strangers": unknown_members, "missing": list(found.missing)}
 
 
-def _revision(ours: CheckedReports) -> int:
+def _revision(verified: CheckedReports) -> int:
     """The highest, for one may be behind. That of another cluster says nothing."""
-    told = [said.revision for said in ours.reports.values() if said.serves]
-    return 0 if ours.found_id else max(told, default=0)
+    revisions = [
+        report.revision for report in verified.reports.values() if report.serves
+    ]
+    return 0 if verified.found_id else max(revisions, default=0)
 
 
 def _restarts_automatically(cluster: Cluster) -> bool:

@@ -30,17 +30,17 @@ def observe_store(store_id: int) -> None:
     store = Store.objects.select_related("cluster").filter(pk=store_id).first()
     if store is None:
         return
-    if why := _get_cluster_problem(store):
-        Observation.keep("unusable", why, store=store)
+    if problem := _get_cluster_problem(store):
+        Observation.keep("unusable", problem, store=store)
         return
     try:
         registry = wiring.registry_of(store)
         with network_call():
-            seen = registry.probe()
+            observed = registry.probe()
     except BackendError as error:
         Observation.keep("unusable", _error_facts(error), store=store)
         return
-    Observation.keep("usable", _facts(seen), store=store)
+    Observation.keep("usable", _facts(observed), store=store)
     _refresh_registrations(store)
 
 
@@ -50,15 +50,15 @@ def observe_stores() -> None:
             observe_store(store.pk)
 
 
-def _facts(seen: ObservedStore) -> dict[str, Any]:
-    return {"version": seen.version, "clock_ahead": seen.clock_ahead}
+def _facts(observed: ObservedStore) -> dict[str, Any]:
+    return {"version": observed.version, "clock_ahead": observed.clock_ahead}
 
 
 def _get_cluster_problem(store: Store) -> dict[str, Any]:
     """Something may answer at a store of the panel's own that is not that store, or
     takes no tokens; whoever looks at its cluster knows."""
-    seen = getattr(store.cluster, "observation", None)
-    facts = seen.facts if seen else {}
+    observation = getattr(store.cluster, "observation", None)
+    facts = observation.facts if observation else {}
     if facts.get("code") not in _UNUSABLE_CODES:
         return {}
     return {
@@ -80,20 +80,20 @@ def _refresh_registrations(store: Store) -> None:
     """Tokens that were given to scripts are used without the panel being told."""
     waits = Q(state__in=(TokenState.FRESH, TokenState.IN_USE))
     # Members that a script starts come one after another.
-    came_lately = Q(
+    recently_used = Q(
         state=TokenState.USED,
         operation=None,
         created_at__gt=timezone.now() - REGISTRATION_WINDOW,
     )
-    rows = DiscoveryToken.objects.filter(waits | came_lately, store=store)
+    rows = DiscoveryToken.objects.filter(waits | recently_used, store=store)
     registry = wiring.registry_of(store)
     is_v2 = store.protocol == StoreProtocol.V2
     for token in rows.order_by("-created_at")[:_MAX_TOKENS]:
         key = discovery_url_path(token.address) if is_v2 else token.address
         try:
             with network_call():
-                seen = registry.inspect(key)
+                observed = registry.inspect(key)
         except BackendError:
             return
-        if seen is not None and seen.registrations:
-            tickets.record_token_registrations(token, seen)
+        if observed is not None and observed.registrations:
+            tickets.record_token_registrations(token, observed)

@@ -80,8 +80,8 @@ def get_thread_count() -> int:
 
 def driver_for(host: Host) -> Driver:
     """The driver of a host; each process has its own, for channels do not fork."""
-    where = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
-    return _driver(os.getpid(), host.kind, where)
+    key = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
+    return _driver(os.getpid(), host.kind, key)
 
 
 def repository_of(host: Host) -> str:
@@ -106,13 +106,13 @@ def build_backends(spec: ClusterSpec) -> Backends:
     found = {host.name: host for host in hosts}
     drivers = {name: driver_for(host) for name, host in found.items()}
     login = _get_credentials(spec.name)
-    meeting = _build_discovery_context(spec, drivers)
+    context = _build_discovery_context(spec, drivers)
     return Backends(
         drivers=drivers,
         etcd=lambda spec: connection_for(spec, found, Credentials(login=login)),
         login=login,
-        discovery=_discovery(spec, meeting.access, drivers),
-        discovery_context=meeting,
+        discovery=_discovery(spec, context.access, drivers),
+        discovery_context=context,
         installation=Installation.mark(),
         facts=_facts(found.values()),
         repositories={name: repository_of(host) for name, host in found.items()},
@@ -144,17 +144,17 @@ def connection_for(
 def _get_credentials(cluster_name: str) -> EtcdLogin | None:
     """None as well when the key to it is lost: that is told where it is needed, and all
     else goes on."""
-    kept = Cluster.objects.filter(name=cluster_name).exclude(sealed_login="")
+    rows = Cluster.objects.filter(name=cluster_name).exclude(sealed_login="")
     try:
-        return decrypt_login(kept.values_list("sealed_login", flat=True).first() or "")
+        return decrypt_login(rows.values_list("sealed_login", flat=True).first() or "")
     except LoginLostError:
         return None
 
 
 def registry_of(store: Store) -> WritableRegistry:
     """A discovery store, as the panel reaches it."""
-    offer = store.to_offer()
-    return _store(offer, store.access, pretended=offer.host_kind == HostKind.MEMORY)
+    candidate = store.to_offer()
+    return _store(candidate, store.access, fake=candidate.host_kind == HostKind.MEMORY)
 
 
 def _build_discovery_context(
@@ -162,29 +162,30 @@ def _build_discovery_context(
 ) -> DiscoveryContext:
     rows = Store.objects.select_related("cluster")
     store = rows.filter(name=spec.ticket.store).first() if spec.ticket.store else None
-    offer = store.to_offer() if store else None
+    candidate = store.to_offer() if store else None
     # A lost key must not keep a cluster from being watched or deleted; whoever dials
     # the store is told.
     access = store.access if store and not store.lost_key else ANONYMOUS_ACCESS
-    pretended = spec.host_kind == HostKind.MEMORY
+    fake = spec.host_kind == HostKind.MEMORY
     first = drivers.get(spec.hosts[0])
     driver = networks_of(first) if first and spec.capabilities.networks else None
 
-    def open_store(ticket: DiscoveryConfig) -> WritableRegistry:
-        if store is not None and offer is not None:
-            return _store(offer, store.access, pretended=pretended)
-        if pretended:
+    def open_store(discovery_config: DiscoveryConfig) -> WritableRegistry:
+        if store is not None and candidate is not None:
+            return _store(candidate, store.access, fake=fake)
+        if fake:
             return MemoryRegistry(settings.PANEL_MEMORY_SOCKET)
         return _v2(
-            os.getpid(), resolve_unregistered_store_url(ticket, spec.network, driver)
+            os.getpid(),
+            resolve_unregistered_store_url(discovery_config, spec.network, driver),
         )
 
     return DiscoveryContext(
         store=open_store,
-        service=_fake_service if pretended else _service,
-        issuer=_fake_service if pretended else _service,
-        name_servers=_fake_name_servers if pretended else _name_servers,
-        candidate=offer,
+        service=_fake_service if fake else _service,
+        issuer=_fake_service if fake else _service,
+        name_servers=_fake_name_servers if fake else _name_servers,
+        candidate=candidate,
         access=access,
         dns_image=str(settings.PANEL_DNS_IMAGE),
         old_dns_image=OLD_DNS_IMAGE,
@@ -203,21 +204,21 @@ def _discovery(
     return SrvDiscovery() if is_srv else StaticDiscovery()
 
 
-def _driver_of(offer: StoreCandidate) -> NetworkDriver | None:
+def _driver_of(candidate: StoreCandidate) -> NetworkDriver | None:
     """The driver of a managed store in a container, whose name the panel may dial."""
-    if offer.host_kind is None or not offer.host_kind.capabilities.networks:
+    if candidate.host_kind is None or not candidate.host_kind.capabilities.networks:
         return None
-    host = Host.objects.filter(name=offer.host).first()
+    host = Host.objects.filter(name=candidate.host).first()
     return networks_of(driver_for(host)) if host else None
 
 
 def _store(
-    offer: StoreCandidate, access: StoreAccess, *, pretended: bool
+    candidate: StoreCandidate, access: StoreAccess, *, fake: bool
 ) -> WritableRegistry:
-    if pretended:
+    if fake:
         return MemoryRegistry(settings.PANEL_MEMORY_SOCKET)
-    address = resolve_store_url(offer, _driver_of(offer))
-    if offer.protocol == StoreProtocol.V3:
+    address = resolve_store_url(candidate, _driver_of(candidate))
+    if candidate.protocol == StoreProtocol.V3:
         return _v3(os.getpid(), tuple(address.split(",")), access)
     return _v2(os.getpid(), address)
 
@@ -266,16 +267,16 @@ def _facts(hosts: Iterable[Host]) -> dict[str, HostFacts]:
 
 
 @functools.lru_cache(maxsize=256)
-def _driver(pid: int, kind: str, where: _DriverKey) -> Driver:  # noqa: ARG001 (pid: after a fork, a driver of its own)
+def _driver(pid: int, kind: str, key: _DriverKey) -> Driver:  # noqa: ARG001 (pid: after a fork, a driver of its own)
     match HostKind(kind):
         case HostKind.MEMORY:
-            return MemoryDriver(where.address or settings.PANEL_MEMORY_SOCKET)
+            return MemoryDriver(key.address or settings.PANEL_MEMORY_SOCKET)
         case HostKind.PROCESS:
-            root = Path(settings.PANEL_HOME) / "hosts" / where.name
+            root = Path(settings.PANEL_HOME) / "hosts" / key.name
             return ProcessDriver(
                 root, tuple(settings.PANEL_ETCD_DIRS), get_release_store()
             )
         case HostKind.DOCKER:
             return DockerDriver(
-                where.address, repository=where.repository, identity=where.engine_id
+                key.address, repository=key.repository, identity=key.engine_id
             )

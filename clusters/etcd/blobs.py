@@ -15,31 +15,31 @@ _VARINT, _BYTES = 0, 2
 
 def extract_blob(message: bytes) -> bytes:
     """Empty if there is none: the message may only tell how much is left."""
-    at = 0
-    while at < len(message):
-        tag, at = _read_varint(message, at)
-        kind = tag & 7
-        if kind not in {_VARINT, _BYTES}:
+    offset = 0
+    while offset < len(message):
+        tag, offset = _read_varint(message, offset)
+        wire_type = tag & 7
+        if wire_type not in {_VARINT, _BYTES}:
             break
-        value, at = _read_varint(message, at)
-        if kind == _VARINT:
+        value, offset = _read_varint(message, offset)
+        if wire_type == _VARINT:
             continue
-        if tag >> 3 == _BLOB_FIELD and at + value <= len(message):
-            return message[at : at + value]
-        at += value
-    if at == len(message):
+        if tag >> 3 == _BLOB_FIELD and offset + value <= len(message):
+            return message[offset : offset + value]
+        offset += value
+    if offset == len(message):
         return b""
     raise BackendError(say("This is not an etcd snapshot."), code="snapshot_refused")
 
 
-def _read_varint(message: bytes, at: int) -> tuple[int, int]:
+def _read_varint(message: bytes, offset: int) -> tuple[int, int]:
     """In groups of 7 bits, the smallest first; and where the next thing begins."""
-    found = shift = 0
-    while at < len(message):
-        group = message[at]
-        found |= (group & 0x7F) << shift
-        at += 1
+    value = shift = 0
+    while offset < len(message):
+        group = message[offset]
+        value |= (group & 0x7F) << shift
+        offset += 1
         if group < 0x80:  # noqa: PLR2004 (the bit that says that more follow)
-            return found, at
+            return value, offset
         shift += 7
-    return found, at + 1
+    return value, offset + 1

@@ -19,8 +19,8 @@ _CA_BUNDLES = (
 
 def system_roots() -> str:
     """The machine's own authorities; empty: those that gRPC brings along."""
-    named = ssl.get_default_verify_paths().cafile
-    for path in map(Path, filter(None, (named, *_CA_BUNDLES))):
+    default_file = ssl.get_default_verify_paths().cafile
+    for path in map(Path, filter(None, (default_file, *_CA_BUNDLES))):
         if path.is_file():
             return path.read_text(errors="replace")
     return ""
@@ -34,10 +34,10 @@ def fetch_server_identity(host: str, port: int, seconds: float) -> tuple[str, st
     pinned.verify_mode = ssl.CERT_REQUIRED
     pinned.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     with (
-        socket.create_connection((host, port), timeout=seconds) as wire,
-        pinned.wrap_socket(wire, server_hostname=host) as secured,
+        socket.create_connection((host, port), timeout=seconds) as sock,
+        pinned.wrap_socket(sock, server_hostname=host) as tls_sock,
     ):
-        names = secured.getpeercert() or {}
+        names = tls_sock.getpeercert() or {}
     found = [str(entry[1]) for entry in names.get("subjectAltName", ())]
     return text, next(iter(found), "")
 
@@ -54,10 +54,10 @@ def _fetch_certificate(
     host: str, port: int, seconds: float, context: ssl.SSLContext
 ) -> str:
     with (
-        socket.create_connection((host, port), timeout=seconds) as wire,
-        context.wrap_socket(wire, server_hostname=host) as secured,
+        socket.create_connection((host, port), timeout=seconds) as sock,
+        context.wrap_socket(sock, server_hostname=host) as tls_sock,
     ):
-        return ssl.DER_cert_to_PEM_cert(secured.getpeercert(binary_form=True) or b"")
+        return ssl.DER_cert_to_PEM_cert(tls_sock.getpeercert(binary_form=True) or b"")
 
 
 def _unverified_context() -> ssl.SSLContext:

@@ -70,45 +70,47 @@ def probe_client(
     """Probe the member at a valid HOST:PORT through its client, and leave that open."""
     from clusters.etcd.compat import grpc
 
-    ends = time.monotonic() + timeout
+    deadline = time.monotonic() + timeout
     try:
-        return _query_member(client, endpoint, ends, trust)
+        return _query_member(client, endpoint, deadline, trust)
     except grpc.RpcError as error:
-        if _is_unauthenticated(client, words := str(error.details())):
-            return _fall_back_to_http(endpoint, words, ends, trust)
+        if _is_unauthenticated(client, message := str(error.details())):
+            return _fall_back_to_http(endpoint, message, deadline, trust)
         host, _, port = endpoint.rpartition(":")
-        address, why = (host, int(port)), summarize_error(error)
-        if why == NO_ANSWER and not accepts_connections(*address):
-            why = "unavailable"
+        address, failure = (host, int(port)), summarize_error(error)
+        if failure == NO_ANSWER and not accepts_connections(*address):
+            failure = "unavailable"
         # A failed TLS handshake does not show that another program has the port.
         other = (
-            "" if trust else detect_foreign_listener(error, address, seconds_left(ends))
+            ""
+            if trust
+            else detect_foreign_listener(error, address, seconds_left(deadline))
         )
-        return _unreachable_report(endpoint, why, other)
+        return _unreachable_report(endpoint, failure, other)
 
 
 def _query_member(
-    client: Any, endpoint: str, ends: float, trust: Trust | None
+    client: Any, endpoint: str, deadline: float, trust: Trust | None
 ) -> MemberReport:
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.StatusRequest()
-    seconds = seconds_left(ends)
+    seconds = seconds_left(deadline)
     status = client.maintenancestub.Status(request, timeout=seconds)
     if _auth_required(client):  # hashing the password must not use up the read's time
-        ends = time.monotonic() + seconds
-    refusal, revision = _linearizable_read(client, status, ends)
-    is_shut_out, words = _is_unauthenticated(client, refusal), refusal
-    if is_shut_out:
-        openly = _fall_back_to_http(endpoint, words, ends, trust)
-        refusal, revision = openly.error, openly.revision
-    listed = _list_members(client, linearizable=not refusal, ends=ends)
+        deadline = time.monotonic() + seconds
+    read_error, revision = _linearizable_read(client, status, deadline)
+    is_unauthenticated, message = _is_unauthenticated(client, read_error), read_error
+    if is_unauthenticated:
+        http_report = _fall_back_to_http(endpoint, message, deadline, trust)
+        read_error, revision = http_report.error, http_report.revision
+    members = _list_members(client, linearizable=not read_error, deadline=deadline)
     alarms, corrupt = parse_alarms(status.errors)
     return MemberReport(
         endpoint=endpoint,
         reachable=True,
-        linearizable=not refusal,
-        error=refusal,
+        linearizable=not read_error,
+        error=read_error,
         member_id=status.header.member_id,
         cluster_id=status.header.cluster_id,
         leader_id=status.leader,
@@ -122,17 +124,17 @@ def _query_member(
         quota=_parse_quota(status),
         alarms=alarms,
         corrupt=corrupt,
-        members=listed,
-        wants_login=is_shut_out or _auth_required(client),
-        is_authenticated=not is_shut_out and _auth_required(client),
-        is_login_refused=is_auth_failed(words),
+        members=members,
+        wants_login=is_unauthenticated or _auth_required(client),
+        is_authenticated=not is_unauthenticated and _auth_required(client),
+        is_login_refused=is_auth_failed(message),
     )
 
 
-def _is_unauthenticated(client: Any, words: str) -> bool:
+def _is_unauthenticated(client: Any, message: str) -> bool:
     """Whether the login is missing, is refused, or got no answer, as without a
     quorum."""
-    return is_auth_required(words) or (
+    return is_auth_required(message) or (
         _auth_required(client) and not client.entrance.is_open
     )
 
@@ -142,17 +144,17 @@ def _auth_required(client: Any) -> bool:
 
 
 def _fall_back_to_http(
-    endpoint: str, words: str, ends: float, trust: Trust | None
+    endpoint: str, message: str, deadline: float, trust: Trust | None
 ) -> MemberReport:
-    openly = probe_unauthenticated(
-        endpoint, max(seconds_left(ends), _UNAUTHENTICATED_SECONDS), trust
+    http_report = probe_unauthenticated(
+        endpoint, max(seconds_left(deadline), _UNAUTHENTICATED_SECONDS), trust
     )
-    return replace(openly, is_login_refused=is_auth_failed(words))
+    return replace(http_report, is_login_refused=is_auth_failed(message))
 
 
 def parse_alarms(errors: Iterable[str]) -> tuple[tuple[str, ...], tuple[int, ...]]:
     """The names of alarms, and the IDs of members that are corrupt."""
-    found = dict.fromkeys(one for error in errors for one in _ALARM.findall(error))
+    found = dict.fromkeys(match for error in errors for match in _ALARM.findall(error))
     names = tuple(dict.fromkeys(name for _, name in found))
     return names, tuple(int(i or 0) for i, name in found if name == "CORRUPT")
 
@@ -166,27 +168,29 @@ def _parse_quota(status: Any) -> int:
     return quota - 2**64 if quota >= 2**63 else quota
 
 
-def _linearizable_read(client: Any, status: Any, ends: float) -> tuple[str, int]:
+def _linearizable_read(client: Any, status: Any, deadline: float) -> tuple[str, int]:
     """Why no linearizable read was answered, empty when one was; and the revision.
 
     That of Status may be an old one: who has just started still reads its log.
     """
     from clusters.etcd.compat import etcdrpc, grpc
 
-    known = status.header.revision
+    status_revision = status.header.revision
     if not status.leader:
         if client.entrance:  # 3.4 tells its status to everybody, and nothing else
             with suppress(grpc.RpcError):
-                serializable_read(client, seconds_left(ends))
-        return NO_LEADER, known
+                serializable_read(client, seconds_left(deadline))
+        return NO_LEADER, status_revision
     request = etcdrpc.RangeRequest(key=_READ_KEY, count_only=True)
     try:
-        answer = client.kvstub.Range(request, timeout=seconds_left(ends) * _READ_SHARE)
+        response = client.kvstub.Range(
+            request, timeout=seconds_left(deadline) * _READ_SHARE
+        )
     except grpc.RpcError as error:
         # Who may not read was told so by a quorum: etcdctl counts it as healthy too.
         denied = error.code() is grpc.StatusCode.PERMISSION_DENIED
-        return "" if denied else summarize_error(error), known
-    return "", answer.header.revision
+        return "" if denied else summarize_error(error), status_revision
+    return "", response.header.revision
 
 
 def serializable_read(client: Any, seconds: float) -> None:
@@ -199,20 +203,22 @@ def serializable_read(client: Any, seconds: float) -> None:
 
 
 def _list_members(
-    client: Any, *, linearizable: bool, ends: float
+    client: Any, *, linearizable: bool, deadline: float
 ) -> tuple[ListedMember, ...]:
     """The member list; without a quorum, as far as this member knows it."""
     from clusters.etcd.compat import etcdrpc, grpc
 
     request = etcdrpc.MemberListRequest(linearizable=linearizable)
     try:
-        answer = client.clusterstub.MemberList(request, timeout=seconds_left(ends))
+        response = client.clusterstub.MemberList(
+            request, timeout=seconds_left(deadline)
+        )
     except grpc.RpcError:
         return ()
-    return parse_member_list(answer)
+    return parse_member_list(response)
 
 
-def parse_member_list(answer: Any) -> tuple[ListedMember, ...]:
+def parse_member_list(response: Any) -> tuple[ListedMember, ...]:
     """What a MemberList answers."""
     return tuple(
         ListedMember(
@@ -222,7 +228,7 @@ def parse_member_list(answer: Any) -> tuple[ListedMember, ...]:
             client_urls=tuple(member.clientURLs),
             is_learner=member.isLearner,
         )
-        for member in answer.members
+        for member in response.members
     )
 
 
@@ -231,7 +237,7 @@ def _parse_endpoint(endpoint: str) -> tuple[str, int] | None:
     return (host, int(port)) if host and port.isascii() and port.isdigit() else None
 
 
-def _unreachable_report(endpoint: str, why: str, instead: str = "") -> MemberReport:
+def _unreachable_report(endpoint: str, failure: str, instead: str = "") -> MemberReport:
     return MemberReport(
-        endpoint=endpoint, reachable=False, error=why, port_holder=instead
+        endpoint=endpoint, reachable=False, error=failure, port_holder=instead
     )

@@ -76,13 +76,15 @@ def open_client(
     )
 
 
-def open_channel(address: str, trust: Trust | None) -> Any:
+def open_channel(address: str, tls_config: Trust | None) -> Any:
     """Return a channel to HOST:PORT with the options of `open_client`."""
-    if trust is None:
+    if tls_config is None:
         return grpc.insecure_channel(address, _CHANNEL_OPTIONS)
-    texts = (trust.roots, trust.key, trust.cert)
+    texts = (tls_config.roots, tls_config.key, tls_config.cert)
     credentials = grpc.ssl_channel_credentials(*(t.encode() or None for t in texts))
-    name = [("grpc.ssl_target_name_override", trust.name)] if trust.name else []
+    name = (
+        [("grpc.ssl_target_name_override", tls_config.name)] if tls_config.name else []
+    )
     return grpc.secure_channel(address, credentials, [*_CHANNEL_OPTIONS, *name])
 
 

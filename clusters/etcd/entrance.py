@@ -52,17 +52,17 @@ def open_member(
 ) -> Any:
     """A client of one member (compat.open_client) that logs in where that is wanted.
 
-    Its `entrance` tells what became of that; without a login it is None. `entered` is
+    Its `interceptor` tells what became of that; without a login it is None. `entered` is
     the channel for calls without a stub.
     """
     client = open_client(host, port, timeout, trust)
     client.entrance, client.entered = None, client.channel
     if login is not None:
-        entrance = AuthInterceptor(client.channel, f"{host}:{port}", login)
-        channel = grpc.intercept_channel(client.channel, entrance)
+        interceptor = AuthInterceptor(client.channel, f"{host}:{port}", login)
+        channel = grpc.intercept_channel(client.channel, interceptor)
         for name, stub in _STUBS.items():
             setattr(client, name, getattr(etcdrpc, stub)(channel))
-        client.entrance, client.entered = entrance, channel
+        client.entrance, client.entered = interceptor, channel
     return client
 
 
@@ -84,23 +84,25 @@ class AuthInterceptor(
     def intercept_unary_unary(
         self, continuation: Any, details: Any, request: Any
     ) -> Any:
-        ends = time.monotonic() + (details.timeout or 0)
+        deadline = time.monotonic() + (details.timeout or 0)
         call = continuation(details, request)
         if not is_auth_required(_error_message(call)):
             return call
         self.is_wanted, self.is_open = True, False
-        if kept := _tokens.get(self._key):
+        if cached_token := _tokens.get(self._key):
             # One from before a restore is not refused: the call waits in vain.
-            can_ask_again = details.method.rpartition("/")[2] in _READS
-            seconds = seconds_left(ends)
-            if can_ask_again:
+            is_read = details.method.rpartition("/")[2] in _READS
+            seconds = seconds_left(deadline)
+            if is_read:
                 seconds = min(seconds / 2, _CACHED_TOKEN_READ_SECONDS)
-            call = continuation(_with_token(details, kept, seconds), request)
-            if not self._is_token_stale(call, is_read=can_ask_again):
+            call = continuation(_with_token(details, cached_token, seconds), request)
+            if not self._is_token_stale(call, is_read=is_read):
                 return self._record_result(call)
-        least, most = _LOGIN_SECONDS
-        token = self._fetch_token(min(max(seconds_left(ends) / 2, least), most))
-        seconds = max(seconds_left(ends), least)
+        min_seconds, max_seconds = _LOGIN_SECONDS
+        token = self._fetch_token(
+            min(max(seconds_left(deadline) / 2, min_seconds), max_seconds)
+        )
+        seconds = max(seconds_left(deadline), min_seconds)
         return self._record_result(
             continuation(_with_token(details, token, seconds), request)
         )
@@ -116,13 +118,13 @@ class AuthInterceptor(
 
     def _is_token_stale(self, call: Any, *, is_read: bool) -> bool:
         """Whether the member has forgotten the login; then one logs in anew."""
-        is_late = call.code() is grpc.StatusCode.DEADLINE_EXCEEDED
-        is_forgotten = any(
-            words in _error_message(call) for words in STALE_TOKEN_MESSAGES
+        timed_out = call.code() is grpc.StatusCode.DEADLINE_EXCEEDED
+        is_rejected = any(
+            message in _error_message(call) for message in STALE_TOKEN_MESSAGES
         )
-        if is_late or is_forgotten:
+        if timed_out or is_rejected:
             _tokens.pop(self._key, None)
-        return is_forgotten or (is_late and is_read)
+        return is_rejected or (timed_out and is_read)
 
     def _record_result(self, call: Any) -> Any:
         self.is_open = call.code() is grpc.StatusCode.OK
@@ -164,10 +166,10 @@ def _authenticate(channel: Any, login: EtcdLogin, seconds: float) -> str:
 
 
 def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendError:
-    words = _error_message(error)
-    if is_auth_failed(words):
+    message = _error_message(error)
+    if is_auth_failed(message):
         return credentials_rejected_error(login)
-    if AUTH_DISABLED_MESSAGE in words:
+    if AUTH_DISABLED_MESSAGE in message:
         return BackendError(
             say("This cluster needs no credentials: authentication is disabled."),
             code="login_not_wanted",
@@ -179,7 +181,7 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
     }:
         text = say("{name} does not answer.", name=endpoint)
         return Unavailable(text, code="member_down")
-    text = say("etcd refused: {why}", why=quote(words))
+    text = say("etcd refused: {why}", why=quote(message))
     return BackendError(text, code="login_failed")
 
 

@@ -138,8 +138,8 @@ class PretendedMaintenance:
     def releases(self) -> MemberVersions:
         return MemberVersions(**self._call("member_releases"))
 
-    def downgrade(self, line: str) -> None:
-        self._call("member_downgrade", line)
+    def downgrade(self, minor_version: str) -> None:
+        self._call("member_downgrade", minor_version)
 
     def cancel_downgrade(self) -> None:
         self._call("member_downgrade", "")

@@ -57,10 +57,10 @@ class PlainResponse:
     @property
     def summary(self) -> Text:
         """Its status and the beginning of its body; of a page only the status."""
-        words = "" if self.is_html else " ".join(self.text.split())
-        if not words:
+        detail = "" if self.is_html else " ".join(self.text.split())
+        if not detail:
             return say("it answered {status}", status=self.status)
-        quoted = quote(words, MAX_QUOTE_LENGTH)
+        quoted = quote(detail, MAX_QUOTE_LENGTH)
         return say("it answered {status}: {words}", status=self.status, words=quoted)
 
     @property
@@ -69,8 +69,8 @@ class PlainResponse:
 
     @property
     def is_html(self) -> bool:
-        kind = self.headers.get("Content-Type", "").lower()
-        return "html" in kind or self.body.lstrip()[:1] == b"<"
+        content_type = self.headers.get("Content-Type", "").lower()
+        return "html" in content_type or self.body.lstrip()[:1] == b"<"
 
     @property
     def is_redirect(self) -> bool:
@@ -81,10 +81,10 @@ class PlainResponse:
         """By how much its clock is ahead; it says only whole seconds, so half of one
         is added. None when it says nothing."""
         try:
-            there = parsedate_to_datetime(self.headers["Date"]).timestamp()
+            server_time = parsedate_to_datetime(self.headers["Date"]).timestamp()
         except (KeyError, ValueError, OverflowError):
             return None
-        return round(there + 0.5 - self.timestamp, 1)
+        return round(server_time + 0.5 - self.timestamp, 1)
 
     def json(self) -> dict[str, Any]:
         """The object that the body is; empty when it is none."""
@@ -173,7 +173,7 @@ class HttpClient:
     def _request(
         self, method: str, url: str, form: Mapping[str, str] | None = None
     ) -> PlainResponse:
-        asked = time.time()
+        started_at = time.time()
         try:
             with self._session.request(
                 method,
@@ -189,7 +189,7 @@ class HttpClient:
                     headers=response.headers,
                     body=body[:MAX_RESPONSE_BYTES],
                     is_truncated=len(body) > MAX_RESPONSE_BYTES,
-                    timestamp=(asked + time.time()) / 2,
+                    timestamp=(started_at + time.time()) / 2,
                 )
         except _ERRORS as error:  # those of requests are OSErrors
             raise self._unreachable(self._reason(error)) from error
@@ -203,9 +203,9 @@ class HttpClient:
             if isinstance(cause, _ForbiddenAddressError):
                 return cause.reason
             if isinstance(cause, ssl.SSLError):
-                words = getattr(cause, "verify_message", "") or cause.reason
+                detail = getattr(cause, "verify_message", "") or cause.reason
                 return say(
-                    "TLS failed: {words}", words=quote(str(words), MAX_QUOTE_LENGTH)
+                    "TLS failed: {words}", words=quote(str(detail), MAX_QUOTE_LENGTH)
                 )
         return quote(str(causes[-1]), MAX_QUOTE_LENGTH)
 
@@ -235,10 +235,10 @@ def _read_body(raw: Any, limit: int) -> bytes:
     """At most one byte too many. Only a second read tells that a body ended early."""
     body = b""
     while len(body) <= limit:
-        piece = raw.read(limit + 1 - len(body), decode_content=False)
-        if not piece:
+        chunk = raw.read(limit + 1 - len(body), decode_content=False)
+        if not chunk:
             break
-        body += piece
+        body += chunk
     return body
 
 
@@ -258,13 +258,13 @@ class _DeadlineSocket(socket.socket):
 
     deadline = math.inf
 
-    def recv_into(self, *args: Any, **named: Any) -> int:
-        left = self.deadline - time.monotonic()
-        if left <= 0:
+    def recv_into(self, *args: Any, **kwargs: Any) -> int:
+        remaining = self.deadline - time.monotonic()
+        if remaining <= 0:
             raise TimeoutError
-        if left < math.inf:
-            self.settimeout(left)
-        return super().recv_into(*args, **named)
+        if remaining < math.inf:
+            self.settimeout(remaining)
+        return super().recv_into(*args, **kwargs)
 
 
 class _DeadlineTlsSocket(_DeadlineSocket, ssl.SSLSocket):
@@ -278,13 +278,13 @@ class _DeadlineConnection(urllib3.connection.HTTPConnection):
 
     def _new_conn(self) -> socket.socket:
         raw = super()._new_conn()
-        seconds, found = raw.gettimeout(), str(raw.getpeername()[0])
-        timed = _DeadlineSocket(fileno=raw.detach())
-        timed.settimeout(seconds)
-        problem = address_problem(found.partition("%")[0])
+        seconds, peer_address = raw.gettimeout(), str(raw.getpeername()[0])
+        deadline_socket = _DeadlineSocket(fileno=raw.detach())
+        deadline_socket.settimeout(seconds)
+        problem = address_problem(peer_address.partition("%")[0])
         if problem is None or not self.checks_address:
-            return timed
-        timed.close()
+            return deadline_socket
+        deadline_socket.close()
         raise _ForbiddenAddressError(problem)
 
     def getresponse(self) -> Any:
@@ -308,8 +308,8 @@ class _TlsPool(urllib3.HTTPSConnectionPool):
 
     ConnectionCls = _DeadlineTlsConnection
 
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named, ssl_context=_get_ssl_context())
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs, ssl_context=_get_ssl_context())
 
 
 @functools.lru_cache(maxsize=64)
@@ -340,6 +340,6 @@ class _Adapter(requests.adapters.HTTPAdapter):
     def __init__(self) -> None:
         super().__init__(max_retries=0, pool_maxsize=_MAX_CONNECTIONS)
 
-    def init_poolmanager(self, *args: Any, **named: Any) -> None:
-        super().init_poolmanager(*args, **named)
+    def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
+        super().init_poolmanager(*args, **kwargs)
         self.poolmanager.pool_classes_by_scheme = {"http": _Pool, "https": _TlsPool}

@@ -24,10 +24,10 @@ _AUTH_DISABLED_MESSAGE = "authentication is not enabled"
 class RpcCallError(Exception):  # noqa: N818 (what a server says, not a mistake of ours)
     """What came back instead of an answer: gRPC's name of it, and the words."""
 
-    def __init__(self, code: str, words: str) -> None:
+    def __init__(self, code: str, message: str) -> None:
         self.code = code
-        self.message = words
-        super().__init__(f"{code}: {words}")
+        self.message = message
+        super().__init__(f"{code}: {message}")
 
     @property
     def is_unreachable(self) -> bool:
@@ -47,20 +47,20 @@ class KeyClient:
         self._clients: dict[Address, Any] = {}
         self._lock = threading.RLock()
 
-    def call(self, ask: RpcCall[ResultT]) -> ResultT:
+    def call(self, rpc: RpcCall[ResultT]) -> ResultT:
         """The first answer of any endpoint; the last refusal when all are away."""
-        refusal = RpcCallError("UNAVAILABLE", "there is no endpoint")
+        last_error = RpcCallError("UNAVAILABLE", "there is no endpoint")
         for endpoint in tuple(self._endpoints):
             try:
-                found = self._call(endpoint, ask)
+                found = self._call(endpoint, rpc)
             except RpcCallError as error:
-                refusal = error
+                last_error = error
                 if not error.is_unreachable:
                     raise
             else:
                 self._prefer(endpoint)
                 return found
-        raise refusal
+        raise last_error
 
     def close(self) -> None:
         with self._lock:
@@ -68,27 +68,29 @@ class KeyClient:
                 client.close()
             self._clients.clear()
 
-    def _call(self, endpoint: Address, ask: RpcCall[ResultT]) -> ResultT:
+    def _call(self, endpoint: Address, rpc: RpcCall[ResultT]) -> ResultT:
         """Once more after a new login, which a store forgets when it starts again."""
         try:
-            return self._call_once(endpoint, ask)
-        except RpcCallError as refusal:
+            return self._call_once(endpoint, rpc)
+        except RpcCallError as error:
             # The next call dials anew, and does not wait for this one's back-off.
-            is_over = any(words in refusal.message for words in _STALE_TOKEN_MESSAGES)
-            if is_over or refusal.is_unreachable:
+            is_token_stale = any(
+                message in error.message for message in _STALE_TOKEN_MESSAGES
+            )
+            if is_token_stale or error.is_unreachable:
                 self._drop(endpoint)
-            if not is_over:
+            if not is_token_stale:
                 raise
-        return self._call_once(endpoint, ask)
+        return self._call_once(endpoint, rpc)
 
-    def _call_once(self, endpoint: Address, ask: RpcCall[ResultT]) -> ResultT:
+    def _call_once(self, endpoint: Address, rpc: RpcCall[ResultT]) -> ResultT:
         from clusters.etcd.compat import grpc
 
         try:
-            return ask(self._client(endpoint))
+            return rpc(self._client(endpoint))
         except grpc.RpcError as error:
-            words = str(error.details() or "")
-            raise RpcCallError(error.code().name, words) from error
+            message = str(error.details() or "")
+            raise RpcCallError(error.code().name, message) from error
         except OSError as error:  # of the look at a certificate
             raise RpcCallError("UNAVAILABLE", str(error)) from error
 
@@ -101,8 +103,8 @@ class KeyClient:
     def _open(self, endpoint: Address) -> Any:
         from clusters.etcd.compat import open_client
 
-        trust = self._tls_config(endpoint) if endpoint.scheme == "https" else None
-        client = open_client(endpoint.host, endpoint.port, self._timeout, trust)
+        tls_config = self._tls_config(endpoint) if endpoint.scheme == "https" else None
+        client = open_client(endpoint.host, endpoint.port, self._timeout, tls_config)
         try:
             self._authenticate(client)
         except BaseException:
@@ -129,14 +131,14 @@ class KeyClient:
             name=self._access.user, password=self._access.password
         )
         try:
-            login = etcdrpc.AuthStub(client.channel).Authenticate(
+            response = etcdrpc.AuthStub(client.channel).Authenticate(
                 request, timeout=self._timeout
             )
         except grpc.RpcError as error:
             if _AUTH_DISABLED_MESSAGE not in str(error.details()):
                 raise
         else:
-            client.metadata = (("token", login.token),)
+            client.metadata = (("token", response.token),)
 
     def _drop(self, endpoint: Address) -> None:
         """Not closed here: another thread may still wait for an answer through it."""

@@ -19,24 +19,24 @@ CREDENTIALS_REJECTED = "login_refused"
 CREDENTIALS_REQUIRED = "login_needed"
 
 
-def is_auth_required(words: str) -> bool:
+def is_auth_required(message: str) -> bool:
     """Whether a call was refused for the lack of a login."""
-    return _AUTH_REQUIRED_MESSAGE in words
+    return _AUTH_REQUIRED_MESSAGE in message
 
 
-def is_auth_failed(words: str) -> bool:
+def is_auth_failed(message: str) -> bool:
     """Whether the user or the password is wrong."""
-    return _AUTH_FAILED_MESSAGE in words
+    return _AUTH_FAILED_MESSAGE in message
 
 
-def translate_auth_error(words: str, login: EtcdLogin | None) -> BackendError | None:
+def translate_auth_error(message: str, login: EtcdLogin | None) -> BackendError | None:
     """What stands between the panel and a member; None when it is something else."""
     if login is None:
-        return credentials_required_error() if is_auth_required(words) else None
-    if is_auth_failed(words):
+        return credentials_required_error() if is_auth_required(message) else None
+    if is_auth_failed(message):
         return credentials_rejected_error(login)
-    is_too_weak = any(known in words for known in _PERMISSION_DENIED_MESSAGES)
-    return missing_root_role_error(login) if is_too_weak else None
+    is_denied = any(known in message for known in _PERMISSION_DENIED_MESSAGES)
+    return missing_root_role_error(login) if is_denied else None
 
 
 def credentials_required_error() -> BackendError:

@@ -55,7 +55,7 @@ class Maintenance(Protocol):
 
     def releases(self) -> MemberVersions: ...
 
-    def downgrade(self, line: str) -> None:
+    def downgrade(self, minor_version: str) -> None:
         """Let all members write what an older release (3.5) can read."""
         ...
 
@@ -91,9 +91,11 @@ class EtcdMaintenance:
         from clusters.etcd.compat import etcdrpc
 
         request = etcdrpc.AlarmRequest(action=etcdrpc.AlarmRequest.GET)
-        answer = self._call_with_anonymous_fallback("maintenancestub", "Alarm", request)
+        response = self._call_with_anonymous_fallback(
+            "maintenancestub", "Alarm", request
+        )
         return frozenset(
-            Alarm(etcdrpc.AlarmType.Name(a.alarm), a.memberID) for a in answer.alarms
+            Alarm(etcdrpc.AlarmType.Name(a.alarm), a.memberID) for a in response.alarms
         )
 
     def disarm(self, alarm: Alarm) -> None:
@@ -115,31 +117,32 @@ class EtcdMaintenance:
 
     def releases(self) -> MemberVersions:
         try:
-            said = json.loads(
+            versions = json.loads(
                 http_get(
                     f"{self._host}:{self._port}", "/version", CALL_SECONDS, self._trust
                 ).body
             )
         except (OSError, ValueError) as error:
-            words = say("{name} does not answer.", name=f"{self._host}:{self._port}")
-            raise Unavailable(words, code="member_down") from error
+            message = say("{name} does not answer.", name=f"{self._host}:{self._port}")
+            raise Unavailable(message, code="member_down") from error
         return MemberVersions(
-            server=str(said.get("etcdserver", "")),
-            cluster=str(said.get("etcdcluster", "")),
-            storage=str(said.get("storage", "")),
+            server=str(versions.get("etcdserver", "")),
+            cluster=str(versions.get("etcdcluster", "")),
+            storage=str(versions.get("storage", "")),
         )
 
-    def downgrade(self, line: str) -> None:
-        self._downgrade("ENABLE", line)
+    def downgrade(self, minor_version: str) -> None:
+        self._downgrade("ENABLE", minor_version)
 
     def cancel_downgrade(self) -> None:
         self._downgrade("CANCEL", "")
 
-    def _downgrade(self, action: str, line: str) -> None:
+    def _downgrade(self, action: str, minor_version: str) -> None:
         from clusters.etcd.compat import etcdrpc
 
         request = etcdrpc.DowngradeRequest(
-            action=etcdrpc.DowngradeRequest.DowngradeAction.Value(action), version=line
+            action=etcdrpc.DowngradeRequest.DowngradeAction.Value(action),
+            version=minor_version,
         )
         self._call("maintenancestub", "Downgrade", request, _DOWNGRADE_SECONDS)
 
@@ -171,12 +174,12 @@ class EtcdMaintenance:
         try:
             return getattr(getattr(client, stub), name)(request, timeout=seconds)
         except grpc.RpcError as error:
-            words = str(error.details() or error.code().name)
-            if any(known in words for known in _ALREADY_DONE_MESSAGES):
+            message = str(error.details() or error.code().name)
+            if any(known in message for known in _ALREADY_DONE_MESSAGES):
                 return None
-            if shut := translate_auth_error(words, self._login):
-                raise shut from error
-            text = say("etcd refused: {why}", why=quote(words))
+            if auth_error := translate_auth_error(message, self._login):
+                raise auth_error from error
+            text = say("etcd refused: {why}", why=quote(message))
             if error.code().name in _RETRYABLE_CODES:
                 raise Unavailable(text, code="maintenance_unavailable") from error
             raise BackendError(text, code="maintenance_refused") from error

@@ -76,14 +76,14 @@ class EtcdMembership:
         self._trust = trust
 
     def listed(self) -> tuple[ListedMember, ...]:
-        answer = self._call(
+        response = self._call(
             lambda rpc, client: client.clusterstub.MemberList(
                 # 3.4 does not know it, and answers from its own memory.
                 rpc.MemberListRequest(linearizable=True),
                 timeout=CALL_SECONDS,
             )
         )
-        return parse_member_list(answer)
+        return parse_member_list(response)
 
     def remove(self, member_id: int) -> None:
         self._call(
@@ -116,12 +116,12 @@ class EtcdMembership:
         )
 
     def alarmed(self) -> frozenset[int]:
-        answer = self._call(
+        response = self._call(
             lambda rpc, client: client.maintenancestub.Alarm(
                 rpc.AlarmRequest(action=rpc.AlarmRequest.GET), timeout=CALL_SECONDS
             )
         )
-        return frozenset(alarm.memberID for alarm in answer.alarms)
+        return frozenset(alarm.memberID for alarm in response.alarms)
 
     def disarm(self, member_id: int) -> None:
         for alarm in ("NOSPACE", "CORRUPT"):
@@ -139,7 +139,7 @@ class EtcdMembership:
             )
         )
 
-    def _call(self, ask: Callable[[Any, Any], Any]) -> Any:
+    def _call(self, send: Callable[[Any, Any], Any]) -> Any:
         from clusters.etcd.compat import etcdrpc, grpc
         from clusters.etcd.entrance import open_member
 
@@ -147,11 +147,11 @@ class EtcdMembership:
             self._host, self._port, CALL_SECONDS, self._login, self._trust
         )
         try:
-            return ask(etcdrpc, client)
+            return send(etcdrpc, client)
         except grpc.RpcError as error:
-            words = str(error.details() or "")
-            shut = translate_auth_error(words, self._login)
-            raise shut or _translate_error(error.code().name, words) from error
+            message = str(error.details() or "")
+            auth_error = translate_auth_error(message, self._login)
+            raise auth_error or _translate_error(error.code().name, message) from error
         finally:
             client.close()
 
@@ -162,13 +162,13 @@ def check_peer_url(url: str) -> None:
 
 
 def _translate_error(code: str, details: str) -> BackendError:
-    words = quote(details.removeprefix("etcdserver: ") or code.lower())
+    message = quote(details.removeprefix("etcdserver: ") or code.lower())
     if any(known in details for known in _TRANSIENT_MESSAGES):
-        return BackendError(words, code="members_changing")
+        return BackendError(message, code="members_changing")
     if code in {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}:
-        text = say("etcd cannot change its membership right now: {why}", why=words)
+        text = say("etcd cannot change its membership right now: {why}", why=message)
         return Unavailable(text, code="members_unavailable")
     return BackendError(
-        say("etcd rejected the membership change: {why}", why=words),
+        say("etcd rejected the membership change: {why}", why=message),
         code="members_refused",
     )

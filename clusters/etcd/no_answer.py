@@ -55,4 +55,4 @@ def summarize_error(error: Any) -> str:
 
 def _find_network_error(details: str) -> str:
     known = ("Connection refused", "No route to host", "Name or service")
-    return next((words for words in known if words in details), "")
+    return next((message for message in known if message in details), "")

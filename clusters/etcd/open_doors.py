@@ -41,36 +41,36 @@ def probe_unauthenticated(
     endpoint: str, seconds: float, trust: Trust | None = None
 ) -> MemberReport:
     """A member that wants a login, by what it tells everybody; never raises."""
-    ends = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
 
     def fetch(path: str) -> PlainResponse:
-        return http_get(endpoint, path, seconds_left(ends), trust)
+        return http_get(endpoint, path, seconds_left(deadline), trust)
 
     serves, alarms = _check_health(fetch)
-    texts, numbers = _read_metrics(fetch)
-    member_id = int(texts.get("etcd_server_id", "0"), 16)
-    leads = bool(numbers.get("etcd_server_is_leader"))
-    is_learner = bool(numbers.get("etcd_server_is_learner"))
-    refusal = "" if serves else "deadline exceeded"
-    if not numbers.get("etcd_server_has_leader", 1):
-        refusal = NO_LEADER
+    labels, metrics = _read_metrics(fetch)
+    member_id = int(labels.get("etcd_server_id", "0"), 16)
+    is_leader = bool(metrics.get("etcd_server_is_leader"))
+    is_learner = bool(metrics.get("etcd_server_is_learner"))
+    read_error = "" if serves else "deadline exceeded"
+    if not metrics.get("etcd_server_has_leader", 1):
+        read_error = NO_LEADER
     elif is_learner:
-        refusal = "rpc not supported for learner"  # whose /health is always well
+        read_error = "rpc not supported for learner"  # whose /health is always well
     return MemberReport(
         endpoint=endpoint,
         reachable=True,
-        linearizable=not refusal,
-        error=refusal,
+        linearizable=not read_error,
+        error=read_error,
         wants_login=True,
         member_id=member_id,
-        leader_id=member_id if leads else 0,
+        leader_id=member_id if is_leader else 0,
         is_learner=is_learner,
-        version=texts.get("etcd_server_version", ""),
-        db_size=numbers.get("etcd_mvcc_db_total_size_in_bytes", 0),
-        db_size_in_use=numbers.get("etcd_mvcc_db_total_size_in_use_in_bytes", 0),
-        quota=numbers.get("etcd_server_quota_backend_bytes", 0),
-        raft_index=numbers.get("etcd_server_proposals_applied_total", 0),
-        revision=numbers.get("etcd_debugging_mvcc_current_revision", 0),
+        version=labels.get("etcd_server_version", ""),
+        db_size=metrics.get("etcd_mvcc_db_total_size_in_bytes", 0),
+        db_size_in_use=metrics.get("etcd_mvcc_db_total_size_in_use_in_bytes", 0),
+        quota=metrics.get("etcd_server_quota_backend_bytes", 0),
+        raft_index=metrics.get("etcd_server_proposals_applied_total", 0),
+        revision=metrics.get("etcd_debugging_mvcc_current_revision", 0),
         alarms=alarms,
         # It does not say whose.
         corrupt=(0,) if "CORRUPT" in alarms else (),
@@ -82,9 +82,9 @@ def query_peer_port(
 ) -> tuple[int, tuple[ListedMember, ...]]:
     """The cluster's ID and the list that a member gives to its peers; 0: none."""
     try:
-        answer = http_get(endpoint, "/members", seconds, trust)
-        rows = json.loads(answer.body)
-        return int(answer.headers["x-etcd-cluster-id"], 16), tuple(
+        response = http_get(endpoint, "/members", seconds, trust)
+        rows = json.loads(response.body)
+        return int(response.headers["x-etcd-cluster-id"], 16), tuple(
             map(_parse_member, rows)
         )
     except (OSError, ValueError, LookupError, TypeError):
@@ -104,28 +104,28 @@ def _check_health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:
     return True, tuple(a for a in _ALARMS if not _is_healthy(fetch, *others[a]))
 
 
-def _is_healthy(fetch: _Fetch, *without: str) -> bool:
+def _is_healthy(fetch: _Fetch, *excluded: str) -> bool:
     """Also when it has no such page: then nothing speaks against it."""
-    query = "&".join(f"exclude={alarm}" for alarm in without)
+    query = "&".join(f"exclude={alarm}" for alarm in excluded)
     try:
-        answer = fetch(f"/health?{query}")
+        response = fetch(f"/health?{query}")
     except TimeoutError:
         return False
     except OSError:
         return True
     # 3.5.0 and 3.5.1 leave out an alarm once, and each member raises its own.
-    is_left_out = any(f"ALARM {alarm}" in answer.text for alarm in without)
-    return is_left_out or answer.status != HTTPStatus.SERVICE_UNAVAILABLE
+    is_excluded = any(f"ALARM {alarm}" in response.text for alarm in excluded)
+    return is_excluded or response.status != HTTPStatus.SERVICE_UNAVAILABLE
 
 
 def _read_metrics(fetch: _Fetch) -> tuple[Mapping[str, str], Mapping[str, int]]:
     """Its names for itself, and its numbers."""
     with suppress(OSError, ValueError):
         page = fetch("/metrics").text
-        numbers = {
+        metrics = {
             name: int(float(value)) for name, value in _METRIC_LINE.findall(page)
         }
-        return dict(_LABEL_LINE.findall(page)), numbers
+        return dict(_LABEL_LINE.findall(page)), metrics
     return {}, {}
 
 

@@ -20,9 +20,9 @@ def await_peer_answer(
     endpoint: str, seconds: float, trust: Trust | None = None
 ) -> bool:
     """Whether HOST:PORT, a peer port, answered within the time; never raises."""
-    ends, pause = time.monotonic() + seconds, threading.Event()
-    while (left := ends - time.monotonic()) > 0:
-        if _responds(endpoint, min(left, _TRY_SECONDS), trust):
+    deadline, pause = time.monotonic() + seconds, threading.Event()
+    while (remaining := deadline - time.monotonic()) > 0:
+        if _responds(endpoint, min(remaining, _TRY_SECONDS), trust):
             return True
         pause.wait(_POLL_SECONDS)
     return False
@@ -35,8 +35,8 @@ def probe_proxy(
 
     None: nothing answers, or what answers is neither.
     """
-    said = _get_status(endpoint, _PROXY_PATH, timeout, trust)
-    return said == HTTPStatus.OK if said in _PROXY_STATUSES else None
+    status = _get_status(endpoint, _PROXY_PATH, timeout, trust)
+    return status == HTTPStatus.OK if status in _PROXY_STATUSES else None
 
 
 def _responds(endpoint: str, seconds: float, trust: Trust | None) -> bool:

@@ -21,53 +21,55 @@ _UNAVAILABLE_CODES = frozenset(
 _TIMEOUT_SECONDS = 60.0
 
 
-def call_fake(socket_path: str, verb: str, *args: Any) -> Any:
+def call_fake(socket_path: str, method: str, *args: Any) -> Any:
     """What the world answers; BackendError when it says no."""
-    with closing(stream_responses(socket_path, verb, _TIMEOUT_SECONDS, *args)) as lines:
-        answer = next(lines)
-    if answer is None:
+    with closing(
+        stream_responses(socket_path, method, _TIMEOUT_SECONDS, *args)
+    ) as lines:
+        response = next(lines)
+    if response is None:
         raise _unreachable_error("no answer")
-    return answer["ok"]
+    return response["ok"]
 
 
 def stream_responses(
-    socket_path: str, verb: str, patience: float, *args: Any
+    socket_path: str, method: str, timeout: float, *args: Any
 ) -> Generator[dict[str, Any] | None, None, None]:
-    """Each line that comes back, and None after each `patience` without one."""
-    with socket.socket(socket.AF_UNIX) as wire:
+    """Each line that comes back, and None after each `timeout` without one."""
+    with socket.socket(socket.AF_UNIX) as sock:
         try:
-            wire.connect(socket_path)
-            wire.sendall(json.dumps({"verb": verb, "args": args}).encode() + b"\n")
+            sock.connect(socket_path)
+            sock.sendall(json.dumps({"verb": method, "args": args}).encode() + b"\n")
         except OSError as error:
             raise _unreachable_error(error.strerror or str(error)) from error
-        wire.settimeout(patience)
-        rest = b""
+        sock.settimeout(timeout)
+        buffer = b""
         while True:
             try:
-                part = wire.recv(1 << 16)
+                chunk = sock.recv(1 << 16)
             except TimeoutError:
                 yield None
                 continue
             except OSError as error:
                 raise _unreachable_error(error.strerror or str(error)) from error
-            if not part:
+            if not chunk:
                 raise _unreachable_error("it hung up")
-            *lines, rest = (rest + part).split(b"\n")
+            *lines, buffer = (buffer + chunk).split(b"\n")
             for line in lines:
                 yield _raise_for_error(json.loads(line))
 
 
-def _raise_for_error(answer: dict[str, Any]) -> dict[str, Any]:
-    if "no" not in answer:
-        return answer
-    if answer["code"] in _UNAVAILABLE_CODES:
-        raise _unreachable_error(answer["no"], answer["code"])
-    raise BackendError(quote(answer["no"]), code=answer["code"])
+def _raise_for_error(response: dict[str, Any]) -> dict[str, Any]:
+    if "no" not in response:
+        return response
+    if response["code"] in _UNAVAILABLE_CODES:
+        raise _unreachable_error(response["no"], response["code"])
+    raise BackendError(quote(response["no"]), code=response["code"])
 
 
-def _unreachable_error(why: str, code: str = "engine_unreachable") -> Unavailable:
+def _unreachable_error(reason: str, code: str = "engine_unreachable") -> Unavailable:
     return Unavailable(
-        say("The fake engine does not answer: {why}.", why=quote(why)),
+        say("The fake engine does not answer: {why}.", why=quote(reason)),
         code=code,
         advice=say("Start it again."),
     )

@@ -64,26 +64,26 @@ class EtcdSnapshots:
         login: EtcdLogin | None = None,
         trust: Trust | None = None,
         *,
-        silent_seconds: float = STALL_SECONDS,
+        stall_seconds: float = STALL_SECONDS,
     ) -> None:
         self._endpoint = endpoint
         self._login = login
         self._trust = trust
-        self._stall_seconds = silent_seconds
+        self._stall_seconds = stall_seconds
 
     def hashed(self, revision: int) -> KeyspaceHash:
         try:
-            answer = self._hash(revision)
+            response = self._hash(revision)
         except Unavailable as error:
             if error.code != "revision_moved":
                 raise
             # Before 3.5.10 and 3.4.27, etcd refuses the compacted revision by number,
             # even when it is the current one.
-            answer = self._hash(0)
-            if answer.header.revision != revision:
+            response = self._hash(0)
+            if response.header.revision != revision:
                 raise
         return KeyspaceHash(
-            hash_kv=answer.hash, compact_revision=answer.compact_revision
+            hash_kv=response.hash, compact_revision=response.compact_revision
         )
 
     def _hash(self, revision: int) -> Any:
@@ -113,9 +113,9 @@ class EtcdSnapshots:
             call = client.entered.unary_stream(SNAPSHOT_METHOD)(
                 b""
             )  # it asks for nothing
-            clock = _StallWatchdog(call, stop, self._stall_seconds)
-            with clock.running():
-                yield from clock.blobs()
+            watchdog = _StallWatchdog(call, stop, self._stall_seconds)
+            with watchdog.running():
+                yield from watchdog.blobs()
 
     @contextmanager
     def _client(self) -> Iterator[Any]:
@@ -132,9 +132,9 @@ class EtcdSnapshots:
             client.close()
 
     def _translate_error(self, error: Any) -> BackendError:
-        words = str(error.details() or error.code().name.lower())
-        if shut := translate_auth_error(words, self._login):
-            return shut
+        message = str(error.details() or error.code().name.lower())
+        if auth_error := translate_auth_error(message, self._login):
+            return auth_error
         name = self._endpoint
         if error.code().name == "CANCELLED":
             text = say("{name} stopped sending data.", name=name)
@@ -142,8 +142,8 @@ class EtcdSnapshots:
         if error.code().name in {"UNAVAILABLE", "DEADLINE_EXCEEDED"}:
             text = say("{name} stopped responding.", name=name)
             return Unavailable(text, code="member_down")
-        text = say("etcd refused: {why}", why=quote(words))
-        if any(known in words for known in _REVISION_MOVED_MESSAGES):
+        text = say("etcd refused: {why}", why=quote(message))
+        if any(known in message for known in _REVISION_MOVED_MESSAGES):
             return Unavailable(text, code="revision_moved")
         return BackendError(text, code="snapshot_refused")
 
@@ -164,8 +164,8 @@ def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
         request = etcdrpc.LeaseGrantRequest(TTL=1)
         client.leasestub.LeaseGrant(request, timeout=_WRITE_SECONDS)
     except grpc.RpcError as error:
-        if shut := translate_auth_error(str(error.details() or ""), login):
-            raise shut from error
+        if auth_error := translate_auth_error(str(error.details() or ""), login):
+            raise auth_error from error
         return False
     finally:
         client.close()
@@ -178,10 +178,10 @@ class _StallWatchdog:
     It only runs while the member is waited for: a slow disk is not the member's fault.
     """
 
-    def __init__(self, call: Any, stop: Callable[[], bool], patience: float) -> None:
+    def __init__(self, call: Any, stop: Callable[[], bool], timeout: float) -> None:
         self._call = call
         self._stop = stop
-        self._timeout = patience
+        self._timeout = timeout
         self._waiting_since: float | None = time.monotonic()
         self._finished = threading.Event()
 
@@ -206,7 +206,7 @@ class _StallWatchdog:
     def _watch(self) -> None:
         while not self._finished.wait(_POLL_SECONDS):
             since = self._waiting_since
-            is_silent = since is not None and time.monotonic() - since > self._timeout
-            if is_silent or self._stop():
+            is_stalled = since is not None and time.monotonic() - since > self._timeout
+            if is_stalled or self._stop():
                 self._call.cancel()
                 return

@@ -74,10 +74,10 @@ def commit_all(name: str, segment: IO[bytes]) -> None:
 
 
 def _read(name: str, segment: IO[bytes]) -> _Tail:
-    named = SEGMENT.fullmatch(name)
-    if named is None:
+    match = SEGMENT.fullmatch(name)
+    if match is None:
         raise DamagedLogError
-    tail = _Tail(Position(0, max(int(named[1], 16) - 1, 0)))
+    tail = _Tail(Position(0, max(int(match[1], 16) - 1, 0)))
     for record, end in _frames(segment):
         try:
             _apply(tail, record)

@@ -79,7 +79,7 @@ class PanelCommand(BaseCommand):
         "--force-color",
     }
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         """The work of a command."""
         raise NotImplementedError
 
@@ -96,27 +96,29 @@ class PanelCommand(BaseCommand):
                 "--json", action="store_true", help=_("print JSON, for programs")
             )
             self.invoked_as = parser.prog
-            lines = [f"  {parser.prog} {words}".rstrip() for words in self.examples]
+            lines = [
+                f"  {parser.prog} {arguments}".rstrip() for arguments in self.examples
+            ]
             parser.epilog = "\n".join([_("Examples:"), *lines]) if lines else None
         return parser
 
-    def command_line(self, name: str, *words: str) -> str:
+    def command_line(self, name: str, *arguments: str) -> str:
         """Another command of the same program, written as this one was."""
-        program, _space, own = self.invoked_as.rpartition(" ")
-        is_django = program in {"", "manage.py"} or "_" in own
-        written = name if is_django else name.replace("_", "-")
-        return " ".join([program or "manage.py", written, *words])
+        program, _space, subcommand = self.invoked_as.rpartition(" ")
+        is_django = program in {"", "manage.py"} or "_" in subcommand
+        command = name if is_django else name.replace("_", "-")
+        return " ".join([program or "manage.py", command, *arguments])
 
     def execute(self, *args: Any, **options: Any) -> str | None:
         with translation.override(_language()):
             return super().execute(*args, **options)
 
     def handle(self, *_args: Any, **options: Any) -> None:
-        given = Namespace(**options)
+        parsed = Namespace(**options)
         try:
-            code = self.run(given)
-        except PanelError as refusal:
-            code = self.report_error(given, refusal)
+            code = self.run(parsed)
+        except PanelError as panel_error:
+            code = self.report_error(parsed, panel_error)
         except (OperationalError, ProgrammingError) as error:
             self.print_error(_("Cannot use the panel's database: %s") % error)
             self.print_error(_("Start the panel once to set up its database."))
@@ -134,28 +136,28 @@ class PanelCommand(BaseCommand):
     def print_table(self, lines: Iterable[str]) -> None:
         """Cut to the width of the terminal; whole where something else reads it."""
         if self.stdout.isatty():
-            room = shutil.get_terminal_size().columns
-            lines = [shorten(line, room) for line in lines]
+            columns = shutil.get_terminal_size().columns
+            lines = [shorten(line, columns) for line in lines]
         for line in lines:
             self.print_line(line)
 
     def print_error(self, line: str) -> None:
         self.stderr.write(line)
 
-    def print_json(self, answer: Any, indent: int | None = 2) -> None:
+    def print_json(self, data: Any, indent: int | None = 2) -> None:
         self.stdout.write(
-            json.dumps(answer, cls=DjangoJSONEncoder, ensure_ascii=False, indent=indent)
+            json.dumps(data, cls=DjangoJSONEncoder, ensure_ascii=False, indent=indent)
         )
 
-    def report_error(self, given: Namespace, refusal: PanelError) -> ExitCode:
-        if given.json:
-            self.print_json(_error_json(refusal))
+    def report_error(self, args: Namespace, error: PanelError) -> ExitCode:
+        if args.json:
+            self.print_json(_error_json(error))
         else:
-            for line in _error_lines(refusal):
+            for line in _error_lines(error):
                 self.print_error(line)
         return (
             ExitCode.CONFLICT
-            if isinstance(refusal, ConflictError)
+            if isinstance(error, ConflictError)
             else ExitCode.BAD_INPUT
         )
 
@@ -195,23 +197,23 @@ def _language() -> str:
         return "en"
 
 
-def _error_lines(refusal: PanelError) -> Iterator[str]:
-    if not isinstance(refusal, SpecError):
-        field = "name: " if isinstance(refusal, NotFoundError) else ""
-        yield field + translate(refusal.text)
-        if refusal.advice:
-            yield translate(refusal.advice)
+def _error_lines(error: PanelError) -> Iterator[str]:
+    if not isinstance(error, SpecError):
+        field = "name: " if isinstance(error, NotFoundError) else ""
+        yield field + translate(error.text)
+        if error.advice:
+            yield translate(error.advice)
         return
-    for problem in refusal.problems:
+    for problem in error.problems:
         yield f"{problem.field}: {translate(problem.text)}"
         if problem.can_accept:
             yield "  " + _("To accept it: --accept %s") % problem.code
 
 
-def _error_json(refusal: PanelError) -> dict[str, Any]:
+def _error_json(error: PanelError) -> dict[str, Any]:
     """In the words of the REST interface."""
     errors: dict[str, list[dict[str, Any]]] = {}
-    for problem in refusal.problems if isinstance(refusal, SpecError) else ():
+    for problem in error.problems if isinstance(error, SpecError) else ():
         errors.setdefault(problem.field, []).append(
             {
                 "code": problem.code,
@@ -220,9 +222,9 @@ def _error_json(refusal: PanelError) -> dict[str, Any]:
             }
         )
     return {
-        **(refusal.extra if isinstance(refusal, ConflictError) else {}),
-        "code": refusal.code,
-        "detail": translate(refusal.text),
-        "advice": translate(refusal.advice),
+        **(error.extra if isinstance(error, ConflictError) else {}),
+        "code": error.code,
+        "detail": translate(error.text),
+        "advice": translate(error.advice),
         "errors": errors,
     }

@@ -34,8 +34,8 @@ class ProvisioningCommand(OperationStartCommand):
             "members": [asdict(member) for member in page.members],
         }
 
-    def show_plan(self, given: Namespace, preview: PlanPreview) -> ExitCode:
-        if given.json:
+    def show_plan(self, args: Namespace, preview: PlanPreview) -> ExitCode:
+        if args.json:
             self.print_json(plan_json(preview))
             return ExitCode.DONE
         for line in _plan_lines(preview):
@@ -44,9 +44,9 @@ class ProvisioningCommand(OperationStartCommand):
 
 
 def plan_json(preview: PlanPreview) -> dict[str, Any]:
-    whole = asdict(preview)
-    whole["spec"] = preview.spec.as_json()
-    return whole
+    data = asdict(preview)
+    data["spec"] = preview.spec.as_json()
+    return data
 
 
 def _plan_lines(preview: PlanPreview) -> Iterator[str]:
@@ -64,28 +64,28 @@ def _plan_lines(preview: PlanPreview) -> Iterator[str]:
 
 def _size_line(preview: PlanPreview) -> str:
     size, left = len(preview.members), preview.failures_survived
-    known = {"name": preview.name, "size": size, "version": preview.version}
+    params = {"name": preview.name, "size": size, "version": preview.version}
     if size > 1:
-        words = _(
+        template = _(
             "%(name)s: %(size)s members of etcd %(version)s, of which %(left)s "
             "can fail."
         )
-        return words % {**known, "left": left}
+        return template % {**params, "left": left}
     one = ngettext(
         "%(size)s member of etcd %(version)s",
         "%(size)s members of etcd %(version)s",
         size,
     )
     none = _("survives no failure")
-    return f"{preview.name}: {one % known}{pgettext('sentence', ', ')}{none}"
+    return f"{preview.name}: {one % params}{pgettext('sentence', ', ')}{none}"
 
 
 def _discovery_lines(preview: PlanPreview) -> Iterator[str]:
     """Where the members find one another, when not by their list."""
     if not preview.meeting_place:
         return
-    known = {"mode": preview.bootstrap, "place": preview.meeting_place}
-    yield _("Members find each other by %(mode)s at %(place)s.") % known
+    params = {"mode": preview.bootstrap, "place": preview.meeting_place}
+    yield _("Members find each other by %(mode)s at %(place)s.") % params
     if preview.discovery_url:
         yield _("Discovery URL %s") % preview.discovery_url
     yield from preview.zone_lines

@@ -73,23 +73,23 @@ class ActionCommand(ProvisioningCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         action = self.action
         call = ActionCall(
             action=action,
-            cluster=given.name,
-            member=given.member if action.per_member else "",
-            values={each.name: _value(given, each) for each in action.arguments},
-            **(_settings(given) if action.edits_settings else {}),
+            cluster=args.name,
+            member=args.member if action.per_member else "",
+            values={each.name: _value(args, each) for each in action.arguments},
+            **(_settings(args) if action.edits_settings else {}),
         )
         plan = call.preview()
-        if given.dry_run:
-            return show_change(self, given, plan)
-        confirm = getattr(given, "confirm", "")
-        typed = "" if confirm else self._typed(given, plan)
+        if args.dry_run:
+            return show_change(self, args, plan)
+        confirm = getattr(args, "confirm", "")
+        typed = "" if confirm else self._typed(args, plan)
         operation = with_accepted_warnings(
             self,
-            given,
+            args,
             lambda codes: call.submit(
                 Actor(user=None, via=Via.COMMAND),
                 accept=codes,
@@ -101,13 +101,13 @@ class ActionCommand(ProvisioningCommand):
             if action.kind == OperationKind.REPLACE
             else _("Do it anyway? [y/N] "),
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
-    def _typed(self, given: Namespace, plan: ActionPlan) -> str:
+    def _typed(self, args: Namespace, plan: ActionPlan) -> str:
         """Prompt for the name that confirms the plan, if a user can answer."""
         name = plan.word if isinstance(plan, MemberChange) else ""
-        is_refused = any(not problem.can_accept for problem in plan.problems)
-        if not name or is_refused or given.json or not is_interactive(self):
+        is_rejected = any(not problem.can_accept for problem in plan.problems)
+        if not name or is_rejected or args.json or not is_interactive(self):
             return ""
         for line in change_lines(plan):
             self.print_line(line)
@@ -137,8 +137,8 @@ def _add_argument(parser: CommandParser, argument: Argument) -> None:
         add_argument(parser, argument)
 
 
-def _value(given: Namespace, argument: Argument) -> Any:
-    value = getattr(given, argument.dest)
+def _value(args: Namespace, argument: Argument) -> Any:
+    value = getattr(args, argument.dest)
     return not value if argument.is_negated else value
 
 
@@ -157,14 +157,14 @@ def _add_settings(parser: CommandParser) -> None:
     parser.set_defaults(**dict.fromkeys(CONTAINER_FIELDS), label=[])
 
 
-def _settings(given: Namespace) -> dict[str, Any]:
+def _settings(args: Namespace) -> dict[str, Any]:
     """Return the options and container settings given; an empty value unsets one."""
-    options = parse_option_pairs([*given.option, *given.flags])
-    named = {name: getattr(given, name) for name in ("image", "memory", "cpus")}
+    options = parse_option_pairs([*args.option, *args.flags])
+    named = {name: getattr(args, name) for name in ("image", "memory", "cpus")}
     container: dict[str, Any] = {
         name: value or None for name, value in named.items() if value is not None
     }
-    if labels := parse_label_pairs(given.label):
+    if labels := parse_label_pairs(args.label):
         container["labels"] = {name: value or None for name, value in labels.items()}
     return {
         "options": {name: None if v == "" else v for name, v in options.items()},
@@ -173,52 +173,54 @@ def _settings(given: Namespace) -> dict[str, Any]:
 
 
 def show_change(
-    command: PanelCommand, given: Namespace, found: MemberChange | Replacement
+    command: PanelCommand, args: Namespace, preview: MemberChange | Replacement
 ) -> ExitCode:
-    if given.json:
-        command.print_json(_as_json(found))
+    if args.json:
+        command.print_json(_as_json(preview))
     else:
-        for line in change_lines(found):
+        for line in change_lines(preview):
             command.print_line(line)
-    is_refused = any(not problem.can_accept for problem in found.problems)
-    return ExitCode.BAD_INPUT if is_refused else ExitCode.DONE
+    is_rejected = any(not problem.can_accept for problem in preview.problems)
+    return ExitCode.BAD_INPUT if is_rejected else ExitCode.DONE
 
 
-def _as_json(found: MemberChange | Replacement) -> dict[str, Any]:
+def _as_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     """What the panel alone needs to know is left out."""
-    own = {"newcomers", "request", "places", "fingerprint"}
+    internal = {"newcomers", "request", "places", "fingerprint"}
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
-        for p in found.problems
+        for p in preview.problems
     ]
-    whole = {**asdict(found), "problems": problems}
-    return {key: value for key, value in whole.items() if key not in own}
+    data = {**asdict(preview), "problems": problems}
+    return {key: value for key, value in data.items() if key not in internal}
 
 
-def change_lines(found: MemberChange | Replacement) -> Iterator[str]:
+def change_lines(preview: MemberChange | Replacement) -> Iterator[str]:
     """What the cluster survives, what stands against it, and the steps."""
-    ledger = found.ledger
+    tolerance = preview.ledger
     headings = ("", _("VOTERS"), _("NEEDED"), _("SURVIVES"), _("ON ONE HOST"))
     moments = (
-        (_("now"), ledger.now),
-        (_("meanwhile"), ledger.during),
-        (_("afterwards"), ledger.after),
+        (_("now"), tolerance.now),
+        (_("meanwhile"), tolerance.during),
+        (_("afterwards"), tolerance.after),
     )
     yield from format_table(
-        [headings, *(_tolerance_row(when, then) for when, then in moments)]
+        [headings, *(_tolerance_row(when, state) for when, state in moments)]
     )
-    if isinstance(found, MemberChange) and found.way:
-        rows = ((each.version, each.reason, each.back) for each in found.way)
+    if isinstance(preview, MemberChange) and preview.way:
+        rows = ((each.version, each.reason, each.back) for each in preview.way)
         yield from format_table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
-    if isinstance(found, MemberChange):
-        yield from (f"{each.name}: {each.old} -> {each.new}" for each in found.settings)
-    for problem in found.problems:
+    if isinstance(preview, MemberChange):
+        yield from (
+            f"{each.name}: {each.old} -> {each.new}" for each in preview.settings
+        )
+    for problem in preview.problems:
         yield f"{problem.code}: {translate(problem.text)}"
-    if found.text:
-        yield found.text
+    if preview.text:
+        yield preview.text
 
 
-def _tolerance_row(when: str, then: QuorumState) -> tuple[str, ...]:
-    survives = str(then.survives) if then.has_quorum else _("no quorum")
-    numbers = str(then.voters), str(then.needed), survives, str(then.on_one_host)
+def _tolerance_row(when: str, state: QuorumState) -> tuple[str, ...]:
+    survives = str(state.survives) if state.has_quorum else _("no quorum")
+    numbers = str(state.voters), str(state.needed), survives, str(state.on_one_host)
     return when, *numbers

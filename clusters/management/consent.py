@@ -27,7 +27,7 @@ def add_accept(parser: CommandParser) -> None:
 
 def with_accepted_warnings(
     command: PanelCommand,
-    given: Namespace,
+    args: Namespace,
     create: Callable[[tuple[str, ...]], Result],
     question: str = "",
 ) -> Result:
@@ -36,32 +36,32 @@ def with_accepted_warnings(
     Elsewhere than at a terminal, and for errors, its refusal stays; so it does for
     `manage.py`, which scripts of an earlier version call: they wait for no answer.
     """
-    accepted = tuple(given.accept)
+    accepted = tuple(args.accept)
     while True:
         try:
             return create(accepted)
-        except SpecError as refusal:
-            is_warned = all(problem.can_accept for problem in refusal.problems)
-            if given.json or not is_warned or not is_interactive(command):
+        except SpecError as error:
+            only_warnings = all(problem.can_accept for problem in error.problems)
+            if args.json or not only_warnings or not is_interactive(command):
                 raise
-            for problem in refusal.problems:
+            for problem in error.problems:
                 command.print_error(f"{problem.field}: {translate(problem.text)}")
             if not _prompt_yes_no(command, question or _("Create it anyway? [y/N] ")):
                 sys.exit(ExitCode.BAD_INPUT)
-            accepted += tuple(problem.code for problem in refusal.problems)
+            accepted += tuple(problem.code for problem in error.problems)
 
 
 def read_confirmation(
     command: PanelCommand,
-    given: Namespace,
+    args: Namespace,
     name: str,
     question: str,
     preamble: Iterable[str] = (),
 ) -> str:
     """Return `--confirm`, or prompt for the name at a terminal, after `preamble`."""
-    if given.confirm is not None:
-        return str(given.confirm)
-    if given.json or not sys.stdin.isatty():
+    if args.confirm is not None:
+        return str(args.confirm)
+    if args.json or not sys.stdin.isatty():
         return ""
     for line in preamble:
         command.print_line(line)

@@ -27,7 +27,7 @@ class OperationControlCommand(OperationStartCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        operation = type(self).action(asker, find_operation(given.operation))
-        return self.report_operation(given, operation)
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        operation = type(self).action(actor, find_operation(args.operation))
+        return self.report_operation(args, operation)

@@ -24,15 +24,15 @@ def read_text_file(path: str, *, field: str) -> str:
         raise _unreadable(path, field, error) from error
 
 
-def read_file_head(path: str, *, field: str, most: int) -> bytes:
+def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:
     """The beginning of a file as it lies there, whatever letters it is written in."""
     try:
         if path == STANDARD_INPUT:
             # What replaces the standard input, such as a text in a test, has no bytes.
             raw = getattr(sys.stdin, "buffer", None)
-            return raw.read(most) if raw else sys.stdin.read(most).encode()
+            return raw.read(max_bytes) if raw else sys.stdin.read(max_bytes).encode()
         with Path(path).open("rb") as file:
-            return file.read(most)
+            return file.read(max_bytes)
     except OSError as error:
         raise _unreadable(path, field, error) from error
 
@@ -52,8 +52,10 @@ def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
 def find_sibling(path: str, name: str) -> str:
     """The file of that name in the same folder; empty when none can be read there."""
     found = Path(path).parent / name
-    is_there = path != STANDARD_INPUT and os.access(found, os.R_OK) and found.is_file()
-    return str(found) if is_there else ""
+    is_readable = (
+        path != STANDARD_INPUT and os.access(found, os.R_OK) and found.is_file()
+    )
+    return str(found) if is_readable else ""
 
 
 def _unreadable(path: str, field: str, error: Exception) -> SpecError:

@@ -15,9 +15,9 @@ def await_host_checks() -> None:
     Without it, what is created in the first second after a start would find no host, or
     would take processes where containers are about to be found.
     """
-    give_up = time.monotonic() + TIMEOUT_SECONDS
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     pause = threading.Event()
     while any(host.usable is None for host in queries.host_list()):
-        if time.monotonic() >= give_up:
+        if time.monotonic() >= deadline:
             return
         pause.wait(_POLL_SECONDS)

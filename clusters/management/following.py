@@ -23,7 +23,7 @@ class ProgressDisplay(Protocol):
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         """Show what is new, and how far it is."""
 
-    def note(self, words: str) -> None:
+    def note(self, message: str) -> None:
         """Say something that is not in the log."""
 
     def end(self) -> None:
@@ -36,7 +36,7 @@ class NullDisplay:
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         pass
 
-    def note(self, words: str) -> None:
+    def note(self, message: str) -> None:
         pass
 
     def end(self) -> None:
@@ -53,45 +53,45 @@ class StallDetector:
 
     def notice(self, progress: OperationProgress) -> str:
         """What to say of it now, if anything."""
-        moved = (progress.state, progress.last_event, progress.steps)
-        if moved != self.last_state:
-            self.since, self.last_state, self.reported = time.monotonic(), moved, False
-        lasted = time.monotonic() - self.since
-        untaken = (
+        state = (progress.state, progress.last_event, progress.steps)
+        if state != self.last_state:
+            self.since, self.last_state, self.reported = time.monotonic(), state, False
+        elapsed = time.monotonic() - self.since
+        is_unclaimed = (
             progress.state == OperationState.QUEUED and progress.started_at is None
         )
-        if self.reported or lasted < (
-            QUEUED_WARNING_SECONDS if untaken else STALL_WARNING_SECONDS
+        if self.reported or elapsed < (
+            QUEUED_WARNING_SECONDS if is_unclaimed else STALL_WARNING_SECONDS
         ):
             return ""
         self.reported = True
-        if untaken:
+        if is_unclaimed:
             return _("No worker has started it yet. Is the panel running?")
-        return _("No progress for %d s. Is the panel running?") % lasted
+        return _("No progress for %d s. Is the panel running?") % elapsed
 
 
 def follow_operation(
-    operation_id: uuid.UUID, screen: ProgressDisplay, timeout: float
+    operation_id: uuid.UUID, display: ProgressDisplay, timeout: float
 ) -> OperationProgress | None:
     """The operation at its end, or as it was paused; None when time was up. It goes on
     all the same."""
     deadline = time.monotonic() + timeout
     pause = threading.Event()
-    silence = StallDetector()
+    stall = StallDetector()
     shown = 0
     try:
         while True:
             progress = queries.operation_progress(operation_id)
             lines = queries.events_after(operation_id, shown)
             shown = lines[-1].number if lines else shown
-            screen.show(progress, lines)
+            display.show(progress, lines)
             has_stopped = progress.is_over or progress.paused_at is not None
             if has_stopped and shown >= progress.last_event:
                 return progress
             if time.monotonic() >= deadline:
                 return None
-            if words := silence.notice(progress):
-                screen.note(words)
+            if message := stall.notice(progress):
+                display.note(message)
             pause.wait(POLL_SECONDS)
     finally:
-        screen.end()
+        display.end()

@@ -55,10 +55,10 @@ def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:
 
 def _problem(cluster: ClusterRow) -> str:
     """The cause; not the count of members again, which stands beside it."""
-    verdict = cluster.verdict
-    if verdict.state in OK_STATES:
+    summary = cluster.verdict
+    if summary.state in OK_STATES:
         return ""
-    return verdict.what if verdict.code else verdict.why or verdict.what
+    return summary.what if summary.code else summary.why or summary.what
 
 
 def host_table(hosts: Sequence[HostView]) -> list[str]:

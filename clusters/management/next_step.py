@@ -24,12 +24,12 @@ COMMANDS: Mapping[str, str] = {
 
 def next_step_lines(page: ClusterPage) -> Iterator[str]:
     """Commands are indented, to be copied."""
-    act, manual = page.next_act, page.verdict.commands
-    if act is not None:
-        yield _("Next step: %s") % act.words
-        manual = act.commands or manual
-    if act is not None and act.offer in COMMANDS:
-        yield f"    etcdpanel {COMMANDS[act.offer].format(name=page.name, act=act)}"
+    action, manual = page.next_act, page.verdict.commands
+    if action is not None:
+        yield _("Next step: %s") % action.words
+        manual = action.commands or manual
+    if action is not None and action.offer in COMMANDS:
+        yield f"    etcdpanel {COMMANDS[action.offer].format(name=page.name, act=action)}"
         if manual:
             yield _("With etcdctl:")
     yield from (f"    {line}" for line in manual)

@@ -16,7 +16,7 @@ SYNC_TIMEOUT_SECONDS = 60.0
 _POLL_SECONDS = 0.2
 
 
-def destination_table(places: Sequence[DestinationRow]) -> list[str]:
+def destination_table(destinations: Sequence[DestinationRow]) -> list[str]:
     headings = (
         _("NAME"),
         _("STATUS"),
@@ -26,27 +26,31 @@ def destination_table(places: Sequence[DestinationRow]) -> list[str]:
         _("ENCRYPTED"),
         _("ADDRESS"),
     )
-    return format_table([headings, *map(_destination_row, places)])
+    return format_table([headings, *map(_destination_row, destinations)])
 
 
-def _destination_row(place: DestinationRow) -> tuple[str, ...]:
+def _destination_row(destination: DestinationRow) -> tuple[str, ...]:
     return (
-        place.name,
-        usable_label(usable=place.usable),
-        str(place.copies),
-        filesizeformat(place.size).replace("\xa0", " "),
-        str(place.waiting),
-        _("yes") if place.is_encrypted else _("no"),
-        place.address,
+        destination.name,
+        usable_label(usable=destination.usable),
+        str(destination.copies),
+        filesizeformat(destination.size).replace("\xa0", " "),
+        str(destination.waiting),
+        _("yes") if destination.is_encrypted else _("no"),
+        destination.address,
     )
 
 
-def disk_warnings(places: Sequence[DestinationRow]) -> list[str]:
-    words = _(
+def disk_warnings(destinations: Sequence[DestinationRow]) -> list[str]:
+    message = _(
         "The destination is on the panel's own disk: one disk failure loses both "
         "snapshots and copies."
     )
-    return [f"{place.name}: {words}" for place in places if place.on_panel_disk]
+    return [
+        f"{destination.name}: {message}"
+        for destination in destinations
+        if destination.on_panel_disk
+    ]
 
 
 def wait_for_sync(name: str) -> DestinationRow:
@@ -60,10 +64,10 @@ def wait_for_sync(name: str) -> DestinationRow:
 
 def wait_until(is_done: Callable[[], bool], seconds: float) -> bool:
     """Whether it came true in time."""
-    give_up = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     pause = threading.Event()
     while not is_done():
-        if time.monotonic() >= give_up:
+        if time.monotonic() >= deadline:
             return False
         pause.wait(_POLL_SECONDS)
     return True

@@ -48,26 +48,26 @@ def add_request_arguments(parser: CommandParser) -> None:
 
 def add_argument(parser: ActionsContainer, row: RequestField) -> None:
     """The option of one thing that can be said; each member of a list has its own."""
-    words = translate(row.help)
+    help_text = translate(row.help)
     if row.kind == FieldKind.FLAG:
-        parser.add_argument(row.option, action="store_true", help=words)
+        parser.add_argument(row.option, action="store_true", help=help_text)
         return
-    given: dict[str, Any] = {"default": row.default, "metavar": row.metavar}
+    kwargs: dict[str, Any] = {"default": row.default, "metavar": row.metavar}
     if row.kind in _REPEATED:
-        words = _("%s Repeatable.") % words
-        given |= {"default": [], "action": "append"}
+        help_text = _("%s Repeatable.") % help_text
+        kwargs |= {"default": [], "action": "append"}
     if row.kind in {FieldKind.NUMBER, FieldKind.NUMBERS}:
-        given["type"] = int
-    parser.add_argument(row.option, help=words.replace("%", "%%"), **given)
+        kwargs["type"] = int
+    parser.add_argument(row.option, help=help_text.replace("%", "%%"), **kwargs)
 
 
-def parse_fields(given: Namespace, rows: Mapping[str, RequestField]) -> dict[str, Any]:
+def parse_fields(args: Namespace, rows: Mapping[str, RequestField]) -> dict[str, Any]:
     """What was said on the command line, by the names of the request."""
-    return {name: _field_value(given, row) for name, row in rows.items()}
+    return {name: _field_value(args, row) for name, row in rows.items()}
 
 
-def _field_value(given: Namespace, row: RequestField) -> Any:
-    value = getattr(given, row.option.lstrip("-").replace("-", "_"))
+def _field_value(args: Namespace, row: RequestField) -> Any:
+    value = getattr(args, row.option.lstrip("-").replace("-", "_"))
     if row.kind == FieldKind.ALIASES:
         return _parse_aliases(value)
     if row.kind == FieldKind.LABELS:
@@ -75,11 +75,11 @@ def _field_value(given: Namespace, row: RequestField) -> Any:
     return tuple(value) if row.kind in _REPEATED else value
 
 
-def parse_cluster_request(given: Namespace) -> ClusterRequest:
+def parse_cluster_request(args: Namespace) -> ClusterRequest:
     return ClusterRequest(
-        **parse_fields(given, CLUSTER_FIELDS),
-        options=parse_option_pairs(given.option),
-        discovery=DiscoveryRequest(**parse_fields(given, DISCOVERY_FIELDS)),
+        **parse_fields(args, CLUSTER_FIELDS),
+        options=parse_option_pairs(args.option),
+        discovery=DiscoveryRequest(**parse_fields(args, DISCOVERY_FIELDS)),
     )
 
 
@@ -90,8 +90,8 @@ def _parse_aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
         member, equals, alias = pair.partition("=")
         if not equals:
             text = say("Write MEMBER=NAME instead of {words}.", words=pair[:60])
-            wrong = Problem(field="member_aliases", code="not_a_pair", text=text)
-            raise SpecError([wrong])
+            problem = Problem(field="member_aliases", code="not_a_pair", text=text)
+            raise SpecError([problem])
         names[member] = (*names.get(member, ()), alias)
     return names
 
@@ -124,10 +124,10 @@ def rewrite_etcd_flags(argv: Sequence[str]) -> list[str]:
     names = {option.flag: option for option in OPTIONS.values()}
     rest, result = list(argv), []
     while rest and rest[0] != "--":
-        word = rest.pop(0)
-        flag, equals, value = word.partition("=")
+        argument = rest.pop(0)
+        flag, equals, value = argument.partition("=")
         if (option := names.get(flag)) is None:
-            result.append(word)
+            result.append(argument)
             continue
         if not equals and option.kind == OptionKind.BOOLEAN:
             equals, value = "=", "true"

@@ -41,12 +41,12 @@ def add_settings_arguments(parser: CommandParser) -> None:
     )
 
 
-def parse_restore_settings(given: Namespace) -> RestoreSettings:
-    options = parse_option_pairs(given.option).items()
+def parse_restore_settings(args: Namespace) -> RestoreSettings:
+    options = parse_option_pairs(args.option).items()
     return RestoreSettings(
-        version=given.version,
-        size=given.size,
-        client_ports=given.client_port,
-        peer_ports=given.peer_port,
+        version=args.version,
+        size=args.size,
+        client_ports=args.client_port,
+        peer_ports=args.peer_port,
         options={name: None if value == "" else value for name, value in options},
     )

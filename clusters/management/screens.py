@@ -44,8 +44,8 @@ class LineDisplay:
             )
         self.output.flush()
 
-    def note(self, words: str) -> None:
-        self.output.write(words)
+    def note(self, message: str) -> None:
+        self.output.write(message)
         self.output.flush()
 
     def end(self) -> None:
@@ -62,12 +62,14 @@ class BarDisplay:
         for line in lines:
             if line.level != "info":
                 self.output.write(f"{_CLEAR_LINE}{_format_line(line)}")
-        room = shutil.get_terminal_size().columns - 1
-        self.output.write(_CLEAR_LINE + truncate(format_bar(progress), room), ending="")
+        columns = shutil.get_terminal_size().columns - 1
+        self.output.write(
+            _CLEAR_LINE + truncate(format_bar(progress), columns), ending=""
+        )
         self.output.flush()
 
-    def note(self, words: str) -> None:
-        self.output.write(f"{_CLEAR_LINE}{words}")
+    def note(self, message: str) -> None:
+        self.output.write(f"{_CLEAR_LINE}{message}")
 
     def end(self) -> None:
         self.output.write(_CLEAR_LINE, ending="")
@@ -81,8 +83,8 @@ def format_bar(progress: OperationProgress) -> str:
     drawn = "#" * filled + "-" * (BAR_WIDTH - filled)
     until = progress.finished_at or timezone.now()
     seconds = max((until - progress.created_at).total_seconds(), 0)
-    doing = _running_steps(progress) or translate_code(progress.state)
-    return f"[{drawn}] {done}/{total}  {doing}  {seconds:.0f} s"
+    activity = _running_steps(progress) or translate_code(progress.state)
+    return f"[{drawn}] {done}/{total}  {activity}  {seconds:.0f} s"
 
 
 def _running_steps(progress: OperationProgress) -> str:

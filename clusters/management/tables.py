@@ -17,42 +17,42 @@ def format_table(rows: Sequence[Sequence[str]]) -> list[str]:
     widths = [max(map(display_width, column)) for column in zip(*rows, strict=True)]
     return [
         GAP.join(
-            cell + " " * (room - display_width(cell))
-            for cell, room in zip(row, widths, strict=True)
+            cell + " " * (columns - display_width(cell))
+            for cell, columns in zip(row, widths, strict=True)
         ).rstrip()
         for row in rows
     ]
 
 
-def display_width(words: str) -> int:
+def display_width(text: str) -> int:
     """How many columns of a terminal the words fill."""
-    return sum(_columns(letter) for letter in words)
+    return sum(_columns(char) for char in text)
 
 
-def truncate(words: str, room: int) -> str:
+def truncate(text: str, columns: int) -> str:
     """As much of the words as fits."""
-    kept = ""
-    for letter in words:
-        room -= _columns(letter)
-        if room < 0:
+    result = ""
+    for char in text:
+        columns -= _columns(char)
+        if columns < 0:
             break
-        kept += letter
-    return kept
+        result += char
+    return result
 
 
-def shorten(words: str, room: int) -> str:
+def shorten(text: str, columns: int) -> str:
     """The words; when there is no room for all, their end is an ellipsis."""
     return (
-        words
-        if display_width(words) <= room
-        else f"{truncate(words, room - 1).rstrip()}…"
+        text
+        if display_width(text) <= columns
+        else f"{truncate(text, columns - 1).rstrip()}…"
     )
 
 
-def _columns(letter: str) -> int:
-    if unicodedata.combining(letter):
+def _columns(char: str) -> int:
+    if unicodedata.combining(char):
         return 0
-    return 2 if unicodedata.east_asian_width(letter) in {"W", "F"} else 1
+    return 2 if unicodedata.east_asian_width(char) in {"W", "F"} else 1
 
 
 def member_table(members: Sequence[MemberRow]) -> list[str]:

@@ -57,44 +57,44 @@ class OperationStartCommand(PanelCommand):
         return _("Requested: %(kind)s of %(cluster)s.")
 
     def outcome(self, progress: OperationProgress) -> str:
-        known = {"kind": translate_code(progress.kind), "cluster": progress.cluster}
-        words = _("%(kind)s of %(cluster)s: %(state)s.")
-        return words % {**known, "state": translate_code(progress.condition)}
+        params = {"kind": translate_code(progress.kind), "cluster": progress.cluster}
+        template = _("%(kind)s of %(cluster)s: %(state)s.")
+        return template % {**params, "state": translate_code(progress.condition)}
 
-    def report_operation(self, given: Namespace, operation: Operation) -> ExitCode:
+    def report_operation(self, args: Namespace, operation: Operation) -> ExitCode:
         hosts = ", ".join(queries.operation_hosts(operation))
-        if hosts and not given.json and not getattr(given, "host", True):
+        if hosts and not args.json and not getattr(args, "host", True):
             self.print_line(_("Host: %s. To choose another one, use --host.") % hosts)
-        if not given.wait:
-            self._report_started(given, operation)
+        if not args.wait:
+            self._report_started(args, operation)
             return ExitCode.DONE
         try:
-            screen = NullDisplay() if given.json else select_display(self.stdout)
-            progress = follow_operation(operation.pk, screen, given.timeout)
+            display = NullDisplay() if args.json else select_display(self.stdout)
+            progress = follow_operation(operation.pk, display, args.timeout)
         except KeyboardInterrupt:
             self.print_error("\n" + self._continues_message(operation))
             raise
         if progress is None:
-            return self._report_timeout(given, operation)
-        return self._report_result(given, progress)
+            return self._report_timeout(args, operation)
+        return self._report_result(args, progress)
 
-    def _report_started(self, given: Namespace, operation: Operation) -> None:
-        if given.json:
+    def _report_started(self, args: Namespace, operation: Operation) -> None:
+        if args.json:
             self.print_json(_operation_json(operation))
         else:
             kind = operation.get_kind_display()
-            known = {"kind": kind, "cluster": operation.cluster_name}
-            self.print_line(self.started_message() % known)
+            params = {"kind": kind, "cluster": operation.cluster_name}
+            self.print_line(self.started_message() % params)
             self.print_line(_("operation %s") % operation.pk)
 
-    def _report_timeout(self, given: Namespace, operation: Operation) -> ExitCode:
+    def _report_timeout(self, args: Namespace, operation: Operation) -> ExitCode:
         operation.refresh_from_db()
-        if given.json:
+        if args.json:
             self.print_json(_operation_json(operation) | {"timed_out": True})
         else:
-            words = _("Not finished after %(seconds)g s; it is %(state)s.")
-            known = {"seconds": given.timeout, "state": translate_code(operation.state)}
-            self.print_error(words % known)
+            template = _("Not finished after %(seconds)g s; it is %(state)s.")
+            params = {"seconds": args.timeout, "state": translate_code(operation.state)}
+            self.print_error(template % params)
             self.print_error(self._continues_message(operation))
         return ExitCode.TIMED_OUT
 
@@ -103,47 +103,47 @@ class OperationStartCommand(PanelCommand):
             self.command_line("show_cluster", operation.cluster_name)
         )
 
-    def _report_result(self, given: Namespace, progress: OperationProgress) -> ExitCode:
+    def _report_result(self, args: Namespace, progress: OperationProgress) -> ExitCode:
         if progress.paused_at is not None:
-            return self._report_paused(given, progress)
-        is_wanted = progress.state in self.expected_states
-        if given.json:
-            whole = {"operation": progress.id, **asdict(progress)}
-            self.print_json(whole | self.extra_json(progress))
-        elif is_wanted:
+            return self._report_paused(args, progress)
+        is_expected = progress.state in self.expected_states
+        if args.json:
+            data = {"operation": progress.id, **asdict(progress)}
+            self.print_json(data | self.extra_json(progress))
+        elif is_expected:
             self.print_success(progress)
         else:
             self._explain(progress, self.print_error)
-        return ExitCode.DONE if is_wanted else ExitCode.FAILED
+        return ExitCode.DONE if is_expected else ExitCode.FAILED
 
-    def _report_paused(self, given: Namespace, progress: OperationProgress) -> ExitCode:
+    def _report_paused(self, args: Namespace, progress: OperationProgress) -> ExitCode:
         """Nothing more happens until a person says how it goes on."""
-        if given.json:
+        if args.json:
             self.print_json({"operation": progress.id, **asdict(progress)})
         else:
-            tell = self.print_line if self.expects_pause else self.print_error
-            self._explain(progress, tell)
-            tell(progress.how_far)
+            write = self.print_line if self.expects_pause else self.print_error
+            self._explain(progress, write)
+            write(progress.how_far)
             line = self.command_line("resume_operation", progress.cluster)
-            tell(_("Resume it with: %s") % line)
+            write(_("Resume it with: %s") % line)
         return ExitCode.DONE if self.expects_pause else ExitCode.TIMED_OUT
 
     def _explain(
-        self, progress: OperationProgress, tell: Callable[[str], None]
+        self, progress: OperationProgress, write: Callable[[str], None]
     ) -> None:
         """Why it is not done: what, what to do, and what shows it."""
-        tell(self.outcome(progress))
+        write(self.outcome(progress))
         for line in (progress.explanation, progress.advice):
             if line:
-                tell(line)
+                write(line)
         for line in progress.evidence:
-            tell(f"  | {line}")
+            write(f"  | {line}")
         if progress.can_skip_snapshot:
-            tell(
+            write(
                 _("The safety snapshot was not taken, so the cluster was not changed.")
             )
             retry = self.command_line("retry_operation", progress.id, "--no-snapshot")
-            tell(_("To continue without a snapshot: %s") % retry)
+            write(_("To continue without a snapshot: %s") % retry)
 
 
 def _operation_json(operation: Operation) -> dict[str, Any]:

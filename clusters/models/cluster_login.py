@@ -29,10 +29,10 @@ def encrypt_login(login: EtcdLogin) -> str:
     return encrypt_fields(asdict(login))
 
 
-def decrypt_login(sealed: str) -> EtcdLogin | None:
+def decrypt_login(encrypted: str) -> EtcdLogin | None:
     """None where there is none; LoginLostError when the key is another one by now."""
     try:
-        opened = decrypt_fields(sealed)
+        fields = decrypt_fields(encrypted)
     except DecryptionError as error:
         raise LoginLostError from error
-    return EtcdLogin(**opened) if opened else None
+    return EtcdLogin(**fields) if fields else None

@@ -57,5 +57,5 @@ class LoginTrial(models.Model):
 
     def end(self, state: CredentialTestState, problem: object = None) -> bool:
         """False when it was ended before, or nobody waits for it any more."""
-        asked = LoginTrial.objects.filter(pk=self.pk, state=CredentialTestState.ASKED)
-        return asked.update(state=state, problem=problem or {}) > 0
+        pending = LoginTrial.objects.filter(pk=self.pk, state=CredentialTestState.ASKED)
+        return pending.update(state=state, problem=problem or {}) > 0

@@ -251,7 +251,7 @@ class Operation(models.Model):
         owner whose lease expired counts as a crash, unless it is known to live.
         """
         with transaction.atomic():
-            taken = (
+            claimed = (
                 self.claimable()
                 .filter(pk=self.pk)
                 .update(
@@ -266,10 +266,10 @@ class Operation(models.Model):
                     ),
                 )
             )
-            if taken:
+            if claimed:
                 self.refresh_from_db()
                 before_commit(self)
-        return bool(taken)
+        return bool(claimed)
 
     def held(self) -> models.QuerySet[Self]:
         """This row, as long as this owner's lease on it holds."""
@@ -283,11 +283,11 @@ class Operation(models.Model):
         of: Cluster | str,
         kind: OperationKind,
         request: Mapping[str, Any],
-        **asked: Any,
+        **fields: Any,
     ) -> Self:
         """Write a new operation; IntegrityError while another one is active.
 
-        `asked` says who asked and through which door. What is of no cluster has only
+        `fields` says who asked and through which door. What is of no cluster has only
         the name of one.
         """
         cluster, name = (None, of) if isinstance(of, str) else (of, of.name)
@@ -297,7 +297,7 @@ class Operation(models.Model):
                 cluster=cluster,
                 cluster_name=name,
                 request=dict(request),
-                **asked,
+                **fields,
             )
 
     @classmethod

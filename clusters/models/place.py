@@ -74,8 +74,8 @@ class Place(models.Model):
     def hold(self, owner: str, lasts: timedelta) -> bool:
         """Begin to work with it, or go on; False while somebody else does."""
         free = models.Q(busy_until=None) | models.Q(busy_until__lt=Now())
-        mine = Place.objects.filter(free | models.Q(owner=owner), pk=self.pk)
-        return bool(mine.update(owner=owner, busy_until=Now() + lasts))
+        owned = Place.objects.filter(free | models.Q(owner=owner), pk=self.pk)
+        return bool(owned.update(owner=owner, busy_until=Now() + lasts))
 
     def take_over(self, previous: str, owner: str) -> None:
         """Move the lease to another owner, if `previous` still has it."""

@@ -24,30 +24,30 @@ SnapshotsByCluster = dict[str, list[RetentionEntry]]
 class SnapshotCapacity:
     """What new snapshots may occupy once the cap has deleted all that it may."""
 
-    def __init__(self, clusters: SnapshotsByCluster, most_bytes: int) -> None:
+    def __init__(self, clusters: SnapshotsByCluster, max_bytes: int) -> None:
         self._now = timezone.now().timestamp()
         self._capped = {c: clusters[c] for c in get_capped_clusters() & clusters.keys()}
         used = sum(map(total_size, clusters.values()))
-        self._free = most_bytes - used + sum(map(self._spare, self._capped.values()))
+        self._free = max_bytes - used + sum(map(self._spare, self._capped.values()))
 
     def for_next(self, cluster_uuid: str, reason: SnapshotReason) -> int:
         """A new scheduled snapshot may also displace its predecessor."""
-        taken = self._capped.get(cluster_uuid)
-        if not taken:
+        snapshots = self._capped.get(cluster_uuid)
+        if not snapshots:
             return self._free
-        last = max(taken, key=lambda one: one.at)
+        last = max(snapshots, key=lambda one: one.at)
         new = RetentionEntry(key="", at=last.at + 1, reason=reason, keys=last.keys)
-        return self._free + self._spare([*taken, new]) - self._spare(taken)
+        return self._free + self._spare([*snapshots, new]) - self._spare(snapshots)
 
-    def _spare(self, taken: Collection[RetentionEntry]) -> int:
-        return total_size(select_expendable(taken, self._now))
+    def _spare(self, snapshots: Collection[RetentionEntry]) -> int:
+        return total_size(select_expendable(snapshots, self._now))
 
 
 def get_available_bytes(
-    cluster_uuid: str, most_bytes: int, reason: SnapshotReason = SnapshotReason.MANUAL
+    cluster_uuid: str, max_bytes: int, reason: SnapshotReason = SnapshotReason.MANUAL
 ) -> int:
     """How many bytes the next snapshot of a cluster may have."""
-    return SnapshotCapacity(load_snapshots_by_cluster(), most_bytes).for_next(
+    return SnapshotCapacity(load_snapshots_by_cluster(), max_bytes).for_next(
         cluster_uuid, reason
     )
 

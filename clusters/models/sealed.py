@@ -43,15 +43,15 @@ def encrypt_fields(secrets: dict[str, Any]) -> str:
     return _build_fernet().encrypt(json.dumps(secrets).encode()).decode()
 
 
-def decrypt_fields(sealed: str) -> dict[str, Any]:
+def decrypt_fields(encrypted: str) -> dict[str, Any]:
     """What was sealed; SealBrokenError when the key is another one by now."""
-    if not sealed:
+    if not encrypted:
         return {}
     try:
-        opened: dict[str, Any] = json.loads(_build_fernet().decrypt(sealed.encode()))
+        fields: dict[str, Any] = json.loads(_build_fernet().decrypt(encrypted.encode()))
     except InvalidToken as error:
         raise DecryptionError from error
-    return opened
+    return fields
 
 
 def _build_fernet() -> MultiFernet:

@@ -96,8 +96,10 @@ class StepRecord(models.Model):
 
 def is_applied(operation: Operation) -> bool:
     """Whether all steps but the final write check have succeeded."""
-    left = operation.steps.filter(rollback=False).exclude(state=StepState.SUCCEEDED)
-    return set(left.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
+    unfinished = operation.steps.filter(rollback=False).exclude(
+        state=StepState.SUCCEEDED
+    )
+    return set(unfinished.values_list("kind", flat=True)) == {StepKind.VERIFY_WRITES}
 
 
 def get_rolling_progress(operation: Operation) -> RolloutProgress:

@@ -92,8 +92,8 @@ class Store(models.Model):
         return None
 
     def to_offer(self) -> StoreCandidate:
-        seen = getattr(self, "observation", None)
-        is_ready = seen is not None and seen.status == "usable"
+        observation = getattr(self, "observation", None)
+        is_ready = observation is not None and observation.status == "usable"
         if self.cluster is None:
             return StoreCandidate(
                 name=self.name,

@@ -34,10 +34,10 @@ class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
         now = timezone.now()
         if self.was_noted:
             return
-        unnoted = models.Q(last_used=None) | models.Q(
+        stale = models.Q(last_used=None) | models.Q(
             last_used__lte=now - LAST_USED_INTERVAL
         )
-        ApiToken.objects.filter(unnoted, pk=self.pk).update(last_used=now)
+        ApiToken.objects.filter(stale, pk=self.pk).update(last_used=now)
 
 
 # What knox defines has no words for people.

@@ -108,20 +108,22 @@ class MemberChange:
         return self.member if self.kind == OperationKind.REMOVE else ""
 
 
-def member_change(name: str, wish: ChangeRequest) -> MemberChange:
+def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
     """The plan, with all that stands against it; NotFoundError for strangers."""
     cluster = find_cluster(name)
-    spec, seen = cluster.to_spec(), _observed_members(cluster)
-    if wish.member:
-        wish = replace(wish, member=resolve_member_name(spec, wish.member))
-    offers = host_candidates()
+    spec, observed_members = cluster.to_spec(), _observed_members(cluster)
+    if change_request.member:
+        change_request = replace(
+            change_request, member=resolve_member_name(spec, change_request.member)
+        )
+    candidates = host_candidates()
     facts = observed_facts(cluster)
     db_size = facts.get("db_size") or 0
-    asked = ChangeContext(
+    context = ChangeContext(
         spec=spec,
-        change_request=wish,
-        observed=seen,
-        candidates=offers,
+        change_request=change_request,
+        observed=observed_members,
+        candidates=candidates,
         manual_changes=facts.get("by_hand") or {"strangers": [], "missing": []},
         db_size=db_size,
         has_authentication=any(
@@ -129,23 +131,23 @@ def member_change(name: str, wish: ChangeRequest) -> MemberChange:
             for note in facts.get("notes", ())
         ),
     )
-    problems = tuple(VALIDATORS[wish.kind](asked))
+    problems = tuple(VALIDATORS[change_request.kind](context))
     is_planned = all(problem.can_accept for problem in problems)
-    new, request = _build_request(asked) if is_planned else ((), _EMPTY_REQUEST)
+    new, request = _build_request(context) if is_planned else ((), _EMPTY_REQUEST)
     target = replace(spec, members=(*spec.members, *new))
-    target = OPERATIONS[wish.kind].target(target, request)
-    is_membership = wish.kind in _MEMBERSHIP_KINDS
+    target = OPERATIONS[change_request.kind].target(target, request)
+    is_membership = change_request.kind in _MEMBERSHIP_KINDS
     steps: Plan = ()
     if is_planned:
-        there = () if is_membership else spec.members
-        lacking = _hosts_missing_image(asked, target)
-        observed = assumed_state(target, there, lacking)
-        steps = OPERATIONS[wish.kind].planner(target, observed)
-    reserves = compute_fault_tolerance(spec, target, seen.serving, steps)
+        running = () if is_membership else spec.members
+        missing_image = _hosts_missing_image(context, target)
+        observed = assumed_state(target, running, missing_image)
+        steps = OPERATIONS[change_request.kind].planner(target, observed)
+    tolerance = compute_fault_tolerance(spec, target, observed_members.serving, steps)
     if steps:
-        found = quorum_problems(reserves, can_accept=not is_membership)
-        needs_none = wish.kind == OperationKind.START
-        problems += () if needs_none else tuple(found)
+        found = quorum_problems(tolerance, can_accept=not is_membership)
+        needs_no_quorum = change_request.kind == OperationKind.START
+        problems += () if needs_no_quorum else tuple(found)
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
     result = {
@@ -155,143 +157,162 @@ def member_change(name: str, wish: ChangeRequest) -> MemberChange:
     }
     return MemberChange(
         cluster=name,
-        kind=str(wish.kind),
-        member=wish.member,
+        kind=str(change_request.kind),
+        member=change_request.member,
         generation=cluster.generation,
-        size=reserves.after.voters,
+        size=tolerance.after.voters,
         joining=tuple(member.name for member in joining) if steps else (),
         leaving=(*named, *request["strangers"]) if is_membership else (),
         hosts=tuple(dict.fromkeys(member.host for member in joining)),
-        ledger=reserves,
+        ledger=tolerance,
         seconds=estimate_seconds(steps, db_size),
         problems=problems,
         steps=tuple(map(planned_step, steps)),
         text=format_plan(steps),
-        places=get_eligible_hosts(spec, offers),
+        places=get_eligible_hosts(spec, candidates),
         newcomers=new,
         request=request,
-        settings=setting_changes(spec, request, reserves.after.voters) if steps else (),
-        fingerprint=plan_fingerprint(cluster, reserves, result),
-        **(_release_fields(asked) if wish.kind in _RELEASE_KINDS else {}),
+        settings=setting_changes(spec, request, tolerance.after.voters)
+        if steps
+        else (),
+        fingerprint=plan_fingerprint(cluster, tolerance, result),
+        **(_release_fields(context) if change_request.kind in _RELEASE_KINDS else {}),
     )
 
 
-def _release_fields(asked: ChangeContext) -> dict[str, Any]:
-    now, goal = asked.spec.version, target_version(asked)
+def _release_fields(context: ChangeContext) -> dict[str, Any]:
+    now, goal = context.spec.version, target_version(context)
     found = {"way": release_path(now, goal), "marks": release_advisories(now)}
     return {"runs": now, "version": goal, **found}
 
 
-def _hosts_missing_image(asked: ChangeContext, target: ClusterSpec) -> tuple[str, ...]:
+def _hosts_missing_image(
+    context: ChangeContext, target: ClusterSpec
+) -> tuple[str, ...]:
     """The hosts that must get another release first, as far as it is known. Who has an
     image of somebody's own is not."""
     if (
-        asked.change_request.kind == OperationKind.CONFIGURE
-        and target.image != asked.spec.image
+        context.change_request.kind == OperationKind.CONFIGURE
+        and target.image != context.spec.image
     ):
-        return asked.spec.hosts
-    if asked.change_request.kind not in _RELEASE_KINDS:
+        return context.spec.hosts
+    if context.change_request.kind not in _RELEASE_KINDS:
         return ()
-    facts = {host: asked.candidates[host].facts for host in asked.spec.hosts}
+    facts = {host: context.candidates[host].facts for host in context.spec.hosts}
     return tuple(
-        h for h, seen in facts.items() if seen and target.version not in seen.versions
+        h
+        for h, host_facts in facts.items()
+        if host_facts and target.version not in host_facts.versions
     )
 
 
 def _observed_members(cluster: Cluster) -> ObservedMembers:
     rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
-    looks = {row.member.name: row for row in rows if row.member is not None}
-    serving = {name for name, row in looks.items() if row.facts.get("serves")}
+    observations = {row.member.name: row for row in rows if row.member is not None}
+    serving = {name for name, row in observations.items() if row.facts.get("serves")}
     return ObservedMembers(
         serving=frozenset(serving),
         running=frozenset(
-            n for n, row in looks.items() if row.status in _RUNNING_STATUSES
+            n for n, row in observations.items() if row.status in _RUNNING_STATUSES
         ),
         lost=frozenset(
             name
-            for name, row in looks.items()
+            for name, row in observations.items()
             if name not in serving and is_lost(row.status, row.facts.get("cause", ""))
         ),
-        leader=next((n for n in serving if looks[n].facts.get("is_leader")), ""),
+        leader=next((n for n in serving if observations[n].facts.get("is_leader")), ""),
         releases=frozenset(
-            row.facts["version"] for row in looks.values() if row.facts.get("version")
+            row.facts["version"]
+            for row in observations.values()
+            if row.facts.get("version")
         ),
     )
 
 
 def _build_request(
-    asked: ChangeContext,
+    context: ChangeContext,
 ) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Who is new, and what the operation is told."""
-    if asked.change_request.kind == OperationKind.ALIGN:
-        return _align_request(asked)
-    if asked.change_request.kind == OperationKind.CONFIGURE:
-        settings = with_settings(asked.spec, asked.change_request.container)
+    if context.change_request.kind == OperationKind.ALIGN:
+        return _align_request(context)
+    if context.change_request.kind == OperationKind.CONFIGURE:
+        settings = with_settings(context.spec, context.change_request.container)
         return (), {
             **_EMPTY_REQUEST,
-            "members": get_rollout_order(asked.spec, asked.observed),
+            "members": get_rollout_order(context.spec, context.observed),
             "options_then": apply_option_changes(
-                asked.spec.options, asked.change_request.options
+                context.spec.options, context.change_request.options
             ),
             "container_then": {name: getattr(settings, name) for name in SETTINGS},
         }
-    if asked.change_request.kind in _RELEASE_KINDS:
-        then = {
-            "version_then": target_version(asked),
-            "image_then": asked.change_request.image,
+    if context.change_request.kind in _RELEASE_KINDS:
+        target_fields = {
+            "version_then": target_version(context),
+            "image_then": context.change_request.image,
         }
-        members = get_rollout_order(asked.spec, asked.observed)
+        members = get_rollout_order(context.spec, context.observed)
         return (), {
             **_EMPTY_REQUEST,
             "members": members,
-            **then,
-            **_safety_snapshot(asked),
+            **target_fields,
+            **_safety_snapshot(context),
         }
-    new, named = _select_members(asked)
+    new, named = _select_members(context)
     is_small = (
-        asked.change_request.kind == OperationKind.RESIZE
-        and asked.change_request.size < _SAFE_SIZE
+        context.change_request.kind == OperationKind.RESIZE
+        and context.change_request.size < _SAFE_SIZE
     )
-    copied = _safety_snapshot(asked) if is_small else {}
-    return new, {**_EMPTY_REQUEST, "members": named, **copied}
+    snapshot_fields = _safety_snapshot(context) if is_small else {}
+    return new, {**_EMPTY_REQUEST, "members": named, **snapshot_fields}
 
 
-def _safety_snapshot(asked: ChangeContext) -> Mapping[str, Any]:
+def _safety_snapshot(context: ChangeContext) -> Mapping[str, Any]:
     """A store holds nothing that is worth it."""
-    is_wanted = not (asked.change_request.no_snapshot or asked.spec.serves)
+    is_wanted = not (context.change_request.no_snapshot or context.spec.serves)
     return {"copies_first": SafetySnapshot.MUST.value} if is_wanted else {}
 
 
 def _align_request(
-    asked: ChangeContext,
+    context: ChangeContext,
 ) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Somebody who was announced and never started may start here."""
-    strangers, missing = (
-        asked.manual_changes["strangers"],
-        asked.manual_changes["missing"],
+    unknown_members, missing = (
+        context.manual_changes["strangers"],
+        context.manual_changes["missing"],
     )
-    if not asked.change_request.keeps:
-        ids = [stranger["id"] for stranger in strangers]
+    if not context.change_request.keeps:
+        ids = [unknown["id"] for unknown in unknown_members]
         return (), {**_EMPTY_REQUEST, "strangers": ids, "again": missing}
-    return adoptable_members(asked), {**_EMPTY_REQUEST, "members": missing}
+    return adoptable_members(context), {**_EMPTY_REQUEST, "members": missing}
 
 
 def _select_members(
-    asked: ChangeContext,
+    context: ChangeContext,
 ) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
     """Who is new, and whom the operation is about. What an earlier change has left
     half-way is finished, or goes."""
-    spec, wish = asked.spec, asked.change_request
-    if wish.member:
-        return (), (wish.member,)
-    if wish.kind not in _MEMBERSHIP_KINDS:
-        return (), get_restart_order(spec, asked.observed)
-    left = [member.name for member in spec.peers if not member.counts]
-    more = 1 if wish.kind == OperationKind.ADD else wish.size - spec.size
-    if more < 0:
-        return (), (*left, *choose_members_to_remove(spec, -more, asked.observed))
-    new = max(more - len(left), 0)
-    found = allocate_members(
-        spec, new, asked.candidates, hosts=wish.hosts, name=wish.name
+    spec, change_request = context.spec, context.change_request
+    if change_request.member:
+        return (), (change_request.member,)
+    if change_request.kind not in _MEMBERSHIP_KINDS:
+        return (), get_restart_order(spec, context.observed)
+    unfinished = [member.name for member in spec.peers if not member.counts]
+    delta = (
+        1
+        if change_request.kind == OperationKind.ADD
+        else change_request.size - spec.size
     )
-    return found if new else (), tuple(left[more:])
+    if delta < 0:
+        return (), (
+            *unfinished,
+            *choose_members_to_remove(spec, -delta, context.observed),
+        )
+    new = max(delta - len(unfinished), 0)
+    found = allocate_members(
+        spec,
+        new,
+        context.candidates,
+        hosts=change_request.hosts,
+        name=change_request.name,
+    )
+    return found if new else (), tuple(unfinished[delta:])

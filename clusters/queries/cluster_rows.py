@@ -74,11 +74,15 @@ def cluster_list(
         rows = with_state(rows).filter(state=state)
     found = list(rows[: limit + 1])
     page = found[:limit]
-    busy = active_operations({cluster.name for cluster in page})
-    shown = [ClusterRow(**row) for row in row_fields(page, busy)]
-    acts = recommended_actions({row.name: row.verdict for row in shown}, busy)
-    advised = tuple(replace(row, next_act=acts.get(row.name)) for row in shown)
-    return advised, (page[-1].name if len(found) > limit else None)
+    active = active_operations({cluster.name for cluster in page})
+    cluster_rows = [ClusterRow(**row) for row in row_fields(page, active)]
+    recommended = recommended_actions(
+        {row.name: row.verdict for row in cluster_rows}, active
+    )
+    result = tuple(
+        replace(row, next_act=recommended.get(row.name)) for row in cluster_rows
+    )
+    return result, (page[-1].name if len(found) > limit else None)
 
 
 def cluster_row(name: str) -> ClusterRow:
@@ -126,8 +130,8 @@ def active_operations(names: set[str]) -> dict[str, Operation]:
 
 
 def observed_facts(cluster: Cluster) -> Mapping[str, Any]:
-    seen = getattr(cluster, "observation", None)
-    return seen.facts if seen else {}
+    observation = getattr(cluster, "observation", None)
+    return observation.facts if observation else {}
 
 
 def row_fields(
@@ -142,7 +146,7 @@ def row_fields(
 
 
 def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
-    seen = getattr(cluster, "observation", None)
+    observation = getattr(cluster, "observation", None)
     return {
         "name": cluster.name,
         "size": cluster.size,
@@ -154,7 +158,7 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
         "marks": release_advisories(cluster.version),
         "hands_off": cluster.hands_off,
         "serving": serving_count(cluster),
-        "seen_at": seen.seen_at if seen else None,
+        "seen_at": observation.seen_at if observation else None,
         "created_at": cluster.created_at,
         "operation": str(running.pk) if running else None,
         "operation_kind": running.kind if running else None,
@@ -172,8 +176,8 @@ def _hosts(cluster: Cluster) -> tuple[str, ...]:
     return tuple(dict.fromkeys(member.host.name for member in cluster.members.all()))
 
 
-def release_advisories(written: str) -> tuple[AdvisoryView, ...]:
-    version = Version.parse(written)
+def release_advisories(version_text: str) -> tuple[AdvisoryView, ...]:
+    version = Version.parse(version_text)
     if version is None:
         return ()
     return tuple(

@@ -46,12 +46,12 @@ def cluster_warnings(
     The number of queries does not depend on the number of clusters.
     """
     by_name: dict[str, tuple[ClusterWarning, ...]] = {c.name: () for c in clusters}
-    staying = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
+    remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
     for cluster, found in (
         *_paused_operations(clusters, running),
-        *_overdue_backups(staying),
-        *_storage_problems(staying),
-        *_destination_problems(staying),
+        *_overdue_backups(remaining),
+        *_storage_problems(remaining),
+        *_destination_problems(remaining),
     ):
         by_name[cluster.name] += (found,)
     return by_name
@@ -80,8 +80,8 @@ def _paused_operations(
 
 def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:
     scheduled = {str(c.pk): c for c in clusters if hasattr(c, "snapshot_schedule")}
-    kept = Snapshot.objects.filter(cluster_uuid__in=scheduled, deleted_at=None)
-    newest = dict(kept.values_list("cluster_uuid").annotate(Max("taken_at")))
+    snapshots = Snapshot.objects.filter(cluster_uuid__in=scheduled, deleted_at=None)
+    newest = dict(snapshots.values_list("cluster_uuid").annotate(Max("taken_at")))
     for key, cluster in scheduled.items():
         interval = timedelta(hours=cluster.snapshot_schedule.hours)
         due = newest.get(key, cluster.created_at) + interval
@@ -118,44 +118,46 @@ def _storage_problems(clusters: Sequence[Cluster]) -> WarningIterator:
 
 
 def _destination_problems(clusters: Sequence[Cluster]) -> WarningIterator:
-    for place in Place.objects.all():
-        if place.code:
-            yield from _failing_destination(place, clusters)
-        elif place.created_at < timezone.now() - COPY_GRACE:
-            yield from _overdue_copies(place, clusters)
+    for destination in Place.objects.all():
+        if destination.code:
+            yield from _failing_destination(destination, clusters)
+        elif destination.created_at < timezone.now() - COPY_GRACE:
+            yield from _overdue_copies(destination, clusters)
 
 
-def _failing_destination(place: Place, clusters: Sequence[Cluster]) -> WarningIterator:
+def _failing_destination(
+    destination: Place, clusters: Sequence[Cluster]
+) -> WarningIterator:
     """It affects every cluster that has snapshots or a schedule."""
     what = say(
         "The backup destination {name} is failing. {why}",
-        name=place.name,
-        why=Text.from_json(place.reason),
+        name=destination.name,
+        why=Text.from_json(destination.reason),
     )
-    do = Text.from_json(place.cure)
+    do = Text.from_json(destination.cure)
     found = _warning("destination_failing", say("destination failing"), what, do)
-    kept = Snapshot.objects.filter(deleted_at=None).order_by()
-    backed_up = set(kept.values_list("cluster_uuid", flat=True).distinct())
+    snapshots = Snapshot.objects.filter(deleted_at=None).order_by()
+    backed_up = set(snapshots.values_list("cluster_uuid", flat=True).distinct())
     for cluster in clusters:
         if str(cluster.pk) in backed_up or hasattr(cluster, "snapshot_schedule"):
             yield cluster, found
 
 
-def _overdue_copies(place: Place, clusters: Sequence[Cluster]) -> WarningIterator:
+def _overdue_copies(destination: Place, clusters: Sequence[Cluster]) -> WarningIterator:
     """A link that is too slow, or a mount that hangs, raises no error."""
     old = Snapshot.objects.filter(
         is_here=True, deleted_at=None, taken_at__lt=timezone.now() - COPY_GRACE
     )
     expected = dict(old.values_list("cluster_uuid").annotate(Max("taken_at")))
-    there = Snapshot.objects.filter(copies__place=place)
-    copied = dict(there.values_list("cluster_uuid").annotate(Max("taken_at")))
+    copies = Snapshot.objects.filter(copies__place=destination)
+    copied = dict(copies.values_list("cluster_uuid").annotate(Max("taken_at")))
     for cluster in clusters:
         key = str(cluster.pk)
         if key in expected and (key not in copied or copied[key] < expected[key]):
             what = say(
                 "The snapshot of {when} UTC has not reached the destination {name}.",
                 when=f"{expected[key]:%Y-%m-%d %H:%M}",
-                name=place.name,
+                name=destination.name,
             )
             do = say("Check the link to the destination and the panel's worker.")
             yield cluster, _warning("copy_overdue", say("copy overdue"), what, do)

@@ -100,11 +100,11 @@ def cluster_page(name: str) -> ClusterPage:
     spec = cluster.to_spec(cluster.members.all())
     members = member_rows(cluster, spec)
     endpoints = _endpoints(spec, members)
-    busy = active_operations({name})
-    (row,) = row_fields([cluster], busy)
+    active = active_operations({name})
+    (row,) = row_fields([cluster], active)
     return ClusterPage(
         **row,
-        next_act=recommended_actions({name: row["verdict"]}, busy).get(name),
+        next_act=recommended_actions({name: row["verdict"]}, active).get(name),
         generation=cluster.generation,
         replace_after=cluster.replace_after,
         free_space_days=cluster.free_space_days,
@@ -160,18 +160,18 @@ def _etcdctl(endpoints: tuple[str, ...]) -> str:
 
 
 def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:
-    ticket = spec.ticket
+    config = spec.ticket
     return DiscoveryView(
         place=get_discovery_target(spec),
-        store=ticket.store,
-        url=ticket.url,
-        token=ticket.token,
-        endpoints=ticket.endpoints,
-        domain=ticket.domain,
-        service_name=ticket.service_name,
-        dns=ticket.dns,
-        name_servers=ticket.name_servers,
-        zone_lines=zone_lines(build_zone(spec)) if ticket.domain else (),
+        store=config.store,
+        url=config.url,
+        token=config.token,
+        endpoints=config.endpoints,
+        domain=config.domain,
+        service_name=config.service_name,
+        dns=config.dns,
+        name_servers=config.name_servers,
+        zone_lines=zone_lines(build_zone(spec)) if config.domain else (),
     )
 
 

@@ -96,12 +96,12 @@ class YamlGuard:
         if event.style is not None:
             return
         if event.value[:1] in CURLY_QUOTES and event.value:
-            words = say(
+            message = say(
                 "YAML does not treat {mark} as a quotation mark. Use \" or '.",
                 mark=event.value[0],
             )
             self.curly_quoted.append(
-                CurlyQuotedValue(event.value, with_position(self.mark, words))
+                CurlyQuotedValue(event.value, with_position(self.mark, message))
             )
         if start.line != end.line:
             tab = _TAB.search(self.text, start.index, end.index)
@@ -147,8 +147,8 @@ class YamlGuard:
         if tag and tag not in _KNOWN_TAGS and not tag.startswith("!"):
             self._fail(say("The tag {tag} is not supported.", tag=quote(tag, 80)))
 
-    def _fail(self, why: Text) -> NoReturn:
-        raise_compose_error("compose_not_yaml", with_position(self.mark, why))
+    def _fail(self, reason: Text) -> NoReturn:
+        raise_compose_error("compose_not_yaml", with_position(self.mark, reason))
 
 
 TAB_INDENT_ERROR = say("Indented with a tab. YAML allows spaces only.")
@@ -161,8 +161,8 @@ def raise_compose_error(code: str, text: Text) -> NoReturn:
 
 def raise_line_error(number: int, reason: Text) -> NoReturn:
     """`number` counts from 0, as marks do."""
-    words = say("Line {line}: {reason}", line=number + 1, reason=reason)
-    raise_compose_error("compose_not_yaml", words)
+    message = say("Line {line}: {reason}", line=number + 1, reason=reason)
+    raise_compose_error("compose_not_yaml", message)
 
 
 def with_position(mark: Any, reason: Text) -> Text:

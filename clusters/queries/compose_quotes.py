@@ -19,15 +19,17 @@ from clusters.queries.compose_guard import (
 
 
 def reject_curly_quotes(
-    document: Mapping[str, Any], slips: Sequence[CurlyQuotedValue], repository: str
+    document: Mapping[str, Any],
+    curly_quoted: Sequence[CurlyQuotedValue],
+    repository: str,
 ) -> None:
     """SpecError for the first of them that etcd, or the file as a whole, depends on."""
-    if not slips:
+    if not curly_quoted:
         return
     used = {*document, *_etcd_service_strings(document, repository)}
-    for slip in slips:
-        if slip.value in used:
-            raise_compose_error("compose_not_yaml", slip.reason)
+    for quoted in curly_quoted:
+        if quoted.value in used:
+            raise_compose_error("compose_not_yaml", quoted.reason)
 
 
 def _etcd_service_strings(
@@ -40,8 +42,12 @@ def _etcd_service_strings(
             != ServiceKind.OTHER
         ):
             yield name
-            told = HANDLED_KEYS - {"labels"}  # these are for people and other programs
-            yield from _strings({k: value for k, value in body.items() if k in told})
+            used_keys = HANDLED_KEYS - {
+                "labels"
+            }  # these are for people and other programs
+            yield from _strings(
+                {k: value for k, value in body.items() if k in used_keys}
+            )
 
 
 def _strings(value: object) -> Iterator[str]:

@@ -33,10 +33,10 @@ def load_compose(text: str, repository: str = "") -> dict[str, Any]:
     panel's image comes from: by it, too, etcd's services are known.
     """
     if len(text.encode(errors="replace")) > MAX_COMPOSE_SIZE:
-        words = say(
+        message = say(
             "The file is larger than {most} KiB.", most=MAX_COMPOSE_SIZE // 1024
         )
-        raise_compose_error("compose_too_large", words)
+        raise_compose_error("compose_too_large", message)
     try:
         loader = ComposeLoader(text)
         document = loader.get_single_data()
@@ -44,8 +44,10 @@ def load_compose(text: str, repository: str = "") -> dict[str, Any]:
         raise_compose_error("compose_not_yaml", _describe_error(text, error))
     except yaml.reader.ReaderError as error:
         line = text.count("\n", 0, error.position) + 1
-        words = say("Line {line} has a character that YAML does not allow.", line=line)
-        raise_compose_error("compose_not_yaml", words)
+        message = say(
+            "Line {line} has a character that YAML does not allow.", line=line
+        )
+        raise_compose_error("compose_not_yaml", message)
     if not isinstance(document, dict):
         raise_compose_error(
             "compose_invalid",

@@ -49,10 +49,10 @@ def setting_changes(
 
 
 def plan_fingerprint(
-    cluster: Cluster, ledger: FaultTolerance, plan: Mapping[str, Any]
+    cluster: Cluster, tolerance: FaultTolerance, plan: Mapping[str, Any]
 ) -> str:
     """Differs when the cluster, its fault tolerance or the planned result does."""
-    parts = [str(cluster.pk), cluster.generation, asdict(ledger), dict(plan)]
+    parts = [str(cluster.pk), cluster.generation, asdict(tolerance), dict(plan)]
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:32]
 
 

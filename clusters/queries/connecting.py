@@ -40,11 +40,11 @@ def container_access(
     if endpoints is None:
         endpoints = tuple(spec.endpoint(member) for member in spec.voters)
     if spec.capabilities.networks:
-        known = dict.fromkeys(alias for m in spec.voters for alias in m.aliases)
+        aliases = dict.fromkeys(alias for m in spec.voters for alias in m.aliases)
         return ContainerAccess(
             network=spec.network_name,
             urls=tuple(spec.client_url(member) for member in spec.voters),
-            aliases=tuple(f"http://{alias}:{CLIENT_PORT}" for alias in known),
+            aliases=tuple(f"http://{alias}:{CLIENT_PORT}" for alias in aliases),
             compose=dump_compose(join_network_snippet(spec.network_name, {APP: ()})),
             etcdctl=_etcdctl(spec),
         )

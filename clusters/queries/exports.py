@@ -42,9 +42,9 @@ class Export:
         return "\n".join(f"# {name}\n{text}" for name, text in self.files)
 
 
-def export_cluster(name: str, written: str) -> Export:
+def export_cluster(name: str, format_name: str) -> Export:
     """The cluster as `compose`, `commands`, `systemd` or `zone`."""
-    if written not in FORMATS:
+    if format_name not in FORMATS:
         text = say("Choose one of: {names}.", names=", ".join(FORMATS))
         raise SpecError([Problem(field="format", code="format_unknown", text=text)])
     cluster = Cluster.objects.filter(name=name).first()
@@ -52,9 +52,9 @@ def export_cluster(name: str, written: str) -> Export:
         text = say("There is no cluster named {name}.", name=name[:60])
         raise NotFoundError(text, code="no_such_cluster")
     spec = cluster.to_spec()
-    media, write = _WRITERS[written]
+    media, write = _WRITERS[format_name]
     return Export(
-        format=written,
+        format=format_name,
         media=media,
         files=write(spec, _repository(spec)),
         keeps_data=spec.capabilities.containers,
@@ -62,8 +62,8 @@ def export_cluster(name: str, written: str) -> Export:
 
 
 def _repository(spec: ClusterSpec) -> str:
-    offer = host_candidates().get(spec.hosts[0])
-    return offer.image_repository if offer else ""
+    candidate = host_candidates().get(spec.hosts[0])
+    return candidate.image_repository if candidate else ""
 
 
 def _compose(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:

@@ -11,44 +11,50 @@ from clusters.models import Cluster, Operation, Snapshot
 _ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
 
-def find_operation(written: str) -> uuid.UUID:
+def find_operation(reference: str) -> uuid.UUID:
     """By its ID, by at least four characters that begin it, or by its cluster's name.
 
     A cluster's name stands for its newest operation: the running one, if there is one.
     """
-    found = _operations_with_prefix(written.lower())
+    found = _operations_with_prefix(reference.lower())
     if len(found) > 1:
         raise _operation_error(
             say(
                 "Several operation IDs begin with {id}. Enter more characters.",
-                id=written,
+                id=reference,
             )
         )
     if not found:
-        named = Operation.objects.filter(cluster_name=written)
+        named = Operation.objects.filter(cluster_name=reference)
         newest = named.order_by("-created_at", "-pk")
         found = list(newest.values_list("pk", flat=True)[:1])
     if not found:
         raise _operation_error(
-            say("There is no operation {id}, and no cluster of that name.", id=written)
+            say(
+                "There is no operation {id}, and no cluster of that name.", id=reference
+            )
         )
     return found[0]
 
 
-def find_snapshot(written: str, *, by_cluster: bool = True) -> uuid.UUID:
+def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
     """The same for snapshots: a cluster's name stands for its newest one."""
-    kept = Snapshot.objects.filter(deleted_at=None)
-    begins = _ID_PREFIX.fullmatch(written.lower())
-    rows = kept.filter(pk__startswith=written.lower()) if begins else kept.none()
+    snapshots = Snapshot.objects.filter(deleted_at=None)
+    is_prefix = _ID_PREFIX.fullmatch(reference.lower())
+    rows = (
+        snapshots.filter(pk__startswith=reference.lower())
+        if is_prefix
+        else snapshots.none()
+    )
     found = list(rows.values_list("pk", flat=True)[:2])
     if not found and by_cluster:
-        found = _newest_snapshot(written)
+        found = _newest_snapshot(reference)
     if len(found) == 1:
         return found[0]
-    text = say("There is no snapshot {id}.", id=written)
+    text = say("There is no snapshot {id}.", id=reference)
     if found:
         text = say(
-            "Several snapshot IDs begin with {id}. Enter more characters.", id=written
+            "Several snapshot IDs begin with {id}. Enter more characters.", id=reference
         )
     problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
     raise SpecError([problem])
@@ -79,10 +85,10 @@ def _newest_snapshot(name: str) -> list[uuid.UUID]:
     return found
 
 
-def _operations_with_prefix(written: str) -> list[uuid.UUID]:
-    if not _ID_PREFIX.fullmatch(written):
+def _operations_with_prefix(reference: str) -> list[uuid.UUID]:
+    if not _ID_PREFIX.fullmatch(reference):
         return []
-    rows = Operation.objects.filter(pk__startswith=written)
+    rows = Operation.objects.filter(pk__startswith=reference)
     return list(rows.values_list("pk", flat=True)[:2])
 
 

@@ -95,31 +95,31 @@ def operation_hosts(operation: Operation) -> tuple[str, ...]:
 
 
 def _view(host: Host) -> HostView:
-    seen = getattr(host, "observation", None)
-    facts = HostFacts.from_json(seen.facts) if seen else None
-    offer = HostCandidate(name=host.name, kind=HostKind(host.kind), facts=facts)
-    shown = facts or HostFacts(usable=False)
+    observation = getattr(host, "observation", None)
+    facts = HostFacts.from_json(observation.facts) if observation else None
+    candidate = HostCandidate(name=host.name, kind=HostKind(host.kind), facts=facts)
+    known = facts or HostFacts(usable=False)
     return HostView(
         name=host.name,
         kind=host.kind,
         address=host.address,
         usable=facts.usable if facts else None,
-        code=shown.code,
-        reason=translate(shown.reason),
-        cure=translate(shown.cure),
-        engine=shown.engine,
-        versions=shown.versions,
-        pullable=shown.pullable,
-        default_version=str(default_version([offer])),
-        image_repository=host.image_repository or shown.repository,
-        disk_free=shown.disk_free,
-        disk_size=shown.disk_size,
+        code=known.code,
+        reason=translate(known.reason),
+        cure=translate(known.cure),
+        engine=known.engine,
+        versions=known.versions,
+        pullable=known.pullable,
+        default_version=str(default_version([candidate])),
+        image_repository=host.image_repository or known.repository,
+        disk_free=known.disk_free,
+        disk_size=known.disk_size,
         members=host.count,  # type: ignore[attr-defined]
         orphans=tuple(
             OrphanRow(
                 kind=one.kind, name=one.name, cluster=one.cluster, state=one.state
             )
-            for one in shown.orphans
+            for one in known.orphans
         ),
-        seen_at=seen.seen_at if seen else None,
+        seen_at=observation.seen_at if observation else None,
     )

@@ -70,18 +70,18 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     discovery: str = TokenChoice.KEEP,
     env_file: str = "",
     service: str = "",
-    around: ProvisioningEnvironment | None = None,
+    environment: ProvisioningEnvironment | None = None,
 ) -> ImportView:
     """Read a file for these hosts. What is wrong with it is in the view.
 
     `env_file` is the text of the `.env` beside it, of which etcd's services take what
     they ask for; the rest is forgotten here.
     """
-    around = around or load_environment()
+    environment = environment or load_environment()
     used: Mapping[str, str] = {}
-    named = hosts or (choose_default_host(around.offers.values()),)
-    chosen = [around.offers[host] for host in named if host in around.offers]
-    repository = next((offer.image_repository for offer in chosen), "")
+    named = hosts or (choose_default_host(environment.offers.values()),)
+    chosen = [environment.offers[host] for host in named if host in environment.offers]
+    repository = next((candidate.image_repository for candidate in chosen), "")
     try:
         document, used = _document(text, env_file, repository)
     except SpecError as error:
@@ -95,9 +95,11 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
             service=service,
             capabilities=capabilities_of(chosen),
         )
-    spent = _used_tokens(reading)
-    reading = resolve_subnet(reading, around.places)
-    request, problems = _resolve_token(reading, discovery, around.places, spent)
+    used_tokens = _used_tokens(reading)
+    reading = resolve_subnet(reading, environment.places)
+    request, problems = _resolve_token(
+        reading, discovery, environment.places, used_tokens
+    )
     if request is not None:
         request = replace(request, hosts=tuple(hosts))
     return ImportView(
@@ -108,7 +110,7 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
         problems=(*reading.problems, *problems),
         discovery_url=reading.discovery_url,
         discovery=discovery,
-        needs_renewal=needs_renewal(reading, spent),
+        needs_renewal=needs_renewal(reading, used_tokens),
         volumes=reading.volumes,
         joining=_network_snippet(reading),
         needed=write_env_file(used),
@@ -129,10 +131,10 @@ def _document(
 ) -> tuple[Mapping[str, object], Mapping[str, str]]:
     """The file with the values of its `.env`, and which of them were needed."""
     if len(env_file) > MAX_COMPOSE_SIZE:
-        words = say(
+        message = say(
             "The .env is larger than {most} KiB.", most=MAX_COMPOSE_SIZE // 1024
         )
-        problem = Problem(field=ENV_FILE, code="env_file_too_large", text=words)
+        problem = Problem(field=ENV_FILE, code="env_file_too_large", text=message)
         raise SpecError([problem])
     values = read_env_file(env_file)
     document = load_compose(
@@ -151,7 +153,7 @@ def _from_env_file(used: Mapping[str, str]) -> Iterator[ImportLine]:
 def _resolve_token(
     reading: ComposeImportResult,
     discovery: str,
-    known: DiscoveryResources,
+    discovery_context: DiscoveryResources,
     used: frozenset[str],
 ) -> tuple[ClusterRequest | None, tuple[Problem, ...]]:
     choices = [choice.value for choice in TokenChoice]
@@ -159,7 +161,7 @@ def _resolve_token(
         text = say("Choose one of: {names}.", names=", ".join(choices))
         problem = Problem(field="discovery", code="choice_unknown", text=text)
         return None, (problem,)
-    return resolve_token(reading, TokenChoice(discovery), known, used)
+    return resolve_token(reading, TokenChoice(discovery), discovery_context, used)
 
 
 def _used_tokens(reading: ComposeImportResult) -> frozenset[str]:

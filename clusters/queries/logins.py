@@ -20,9 +20,9 @@ class CredentialsView:
 def cluster_credentials(name: str) -> CredentialsView:
     """NotFoundError when there is no such cluster."""
     try:
-        login = find_cluster(name).login
+        credentials = find_cluster(name).login
     except LoginLostError as error:
         return CredentialsView(
             reason=translate(error.text), cure=translate(error.advice)
         )
-    return CredentialsView(user=login.user if login else "")
+    return CredentialsView(user=credentials.user if credentials else "")

@@ -83,15 +83,15 @@ def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
 
 
 def _facts(member: Member) -> Mapping[str, Any]:
-    seen: Observation | None = getattr(member, "observation", None)
-    return seen.facts if seen else {}
+    observation: Observation | None = getattr(member, "observation", None)
+    return observation.facts if observation else {}
 
 
 def _is_lost(member: Member) -> bool:
-    seen: Observation | None = getattr(member, "observation", None)
-    if seen is None or seen.facts.get("serves"):
+    observation: Observation | None = getattr(member, "observation", None)
+    if observation is None or observation.facts.get("serves"):
         return False
-    return is_lost(seen.status, seen.facts.get("cause", ""))
+    return is_lost(observation.status, observation.facts.get("cause", ""))
 
 
 def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
@@ -103,16 +103,16 @@ def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
 
 
 def _row(member: Member, spec: ClusterSpec) -> MemberRow:
-    seen: Observation | None = getattr(member, "observation", None)
-    facts: dict[str, Any] = seen.facts if seen else {}
+    observation: Observation | None = getattr(member, "observation", None)
+    facts: dict[str, Any] = observation.facts if observation else {}
     planned = spec.member(member.name)
-    real = facts.get("id", "")
+    reported_id = facts.get("id", "")
     return MemberRow(
         name=member.name,
-        id=real or as_hex_or_empty(spec.member_id(planned)),
-        id_is_predicted=not real,
-        status=seen.status if seen else MemberStatus.UNKNOWN.value,
-        condition=_condition(member, seen),
+        id=reported_id or as_hex_or_empty(spec.member_id(planned)),
+        id_is_predicted=not reported_id,
+        status=observation.status if observation else MemberStatus.UNKNOWN.value,
+        condition=_condition(member, observation),
         why=translate(Text.from_json(facts.get("why"))),
         advice=translate(Text.from_json(facts.get("advice"))),
         cause=facts.get("cause", ""),
@@ -129,18 +129,18 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
         db_size_in_use=facts.get("db_size_in_use"),
         raft_index=facts.get("raft_index"),
         started_at=facts.get("started_at", ""),
-        since=seen.since if seen else None,
-        seen_at=seen.seen_at if seen else None,
+        since=observation.since if observation else None,
+        seen_at=observation.seen_at if observation else None,
     )
 
 
-def _condition(member: Member, seen: Observation | None) -> str:
+def _condition(member: Member, observation: Observation | None) -> str:
     """One that ran before is not `unstarted` to people."""
     if not member.counts:
         return Condition.JOINING.value
-    if seen is None:
+    if observation is None:
         return MemberStatus.UNKNOWN.value
-    status, facts = seen.status, seen.facts
+    status, facts = observation.status, observation.facts
     if status == MemberStatus.STARTED and facts.get("serves") is False:
         return Condition.NOT_SERVING.value
     if status != MemberStatus.UNSTARTED or not facts.get("started_at"):

@@ -65,13 +65,13 @@ def _card(
 ) -> ModeCard:
     reason = ""
     if version is not None:
-        tried = replace(request, bootstrap=mode.value)
-        misfits = [
+        candidate = replace(request, bootstrap=mode.value)
+        problems = [
             p
-            for p in version_compatibility_problems(tried, version)
+            for p in version_compatibility_problems(candidate, version)
             if p.field == "bootstrap"
         ]
-        reason = translate(misfits[0].text) if misfits else ""
+        reason = translate(problems[0].text) if problems else ""
     return ModeCard(
         mode=mode.value,
         reason=reason,

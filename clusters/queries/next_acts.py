@@ -51,52 +51,54 @@ class RecommendedActionView:
 
 
 def recommended_actions(
-    verdicts: Mapping[str, HealthSummaryView], running: Mapping[str, Operation]
+    summaries: Mapping[str, HealthSummaryView], running: Mapping[str, Operation]
 ) -> dict[str, RecommendedActionView]:
     """By the names of the clusters; those that need nothing are left out."""
     # A snapshot changes nothing about a cluster, and keeps nobody from anything.
     running = {n: op for n, op in running.items() if op.kind not in READ_ONLY_KINDS}
-    acts = {
+    recommended = {
         name: _to_view(_NO_WORKER, "")
-        for name, told in verdicts.items()
-        if told.is_out_of_date
+        for name, summary in summaries.items()
+        if summary.is_out_of_date
     }
-    ill = [
+    unhealthy = [
         n
-        for n, told in verdicts.items()
-        if told.state not in _NO_ACTION_STATES or n in running
+        for n, summary in summaries.items()
+        if summary.state not in _NO_ACTION_STATES or n in running
     ]
     return (
-        acts | dict(_recommend(_load_clusters(ill), verdicts, running)) if ill else acts
+        recommended | dict(_recommend(_load_clusters(unhealthy), summaries, running))
+        if unhealthy
+        else recommended
     )
 
 
 def _recommend(
-    ill: Iterable[Cluster],
-    verdicts: Mapping[str, HealthSummaryView],
+    unhealthy: Iterable[Cluster],
+    summaries: Mapping[str, HealthSummaryView],
     running: Mapping[str, Operation],
 ) -> Iterator[tuple[str, RecommendedActionView]]:
-    clusters = list(ill)
+    clusters = list(unhealthy)
     newest = Operation.objects.in_bulk([vars(c)["newest"] for c in clusters])
-    done = _history(clusters)
+    history = _history(clusters)
     for cluster in clusters:
         last = newest.get(vars(cluster)["newest"])
-        now = _situation(cluster, verdicts[cluster.name], last, done)
-        found = recommend_action(now)
+        situation = _situation(cluster, summaries[cluster.name], last, history)
+        found = recommend_action(situation)
         if found is not None:
-            about = running.get(cluster.name, last)
-            yield cluster.name, _to_view(found, str(about.pk) if about else "")
+            operation = running.get(cluster.name, last)
+            yield cluster.name, _to_view(found, str(operation.pk) if operation else "")
 
 
-def _to_view(act: RecommendedAction, operation: str) -> RecommendedActionView:
+def _to_view(action: RecommendedAction, operation: str) -> RecommendedActionView:
     return RecommendedActionView(
-        offer=act.offer.value,
-        words=translate(act.words),
-        does=translate(act.does),
-        commands=act.commands,
-        member=act.member,
+        offer=action.offer.value,
+        words=translate(action.words),
+        does=translate(action.does),
+        commands=action.commands,
+        member=action.member,
         operation=operation,
-        quota=act.quota,
+        quota=action.quota,
     )
 
 
@@ -120,47 +122,47 @@ def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
     rows = Operation.objects.filter(
         Q(kind=OperationKind.CREATE) | recent, cluster__in=clusters
     )
-    told = rows.values_list("cluster_name", "kind", "state", "code")
+    records = rows.values_list("cluster_name", "kind", "state", "code")
     return Counter(
         (name, kind, state == OperationState.SUCCEEDED or code == WRITES_BLOCKED)
-        for name, kind, state, code in told
+        for name, kind, state, code in records
     )
 
 
 def _situation(
     cluster: Cluster,
-    told: HealthSummaryView,
+    summary: HealthSummaryView,
     last: Operation | None,
-    done: Counter[tuple[str, str, bool]],
+    history: Counter[tuple[str, str, bool]],
 ) -> ClusterSituation:
-    name, seen = cluster.name, getattr(cluster, "observation", None)
-    facts = seen.facts if seen else {}
-    leads = told.code not in {note.code for note in told.notes}
+    name, observation = cluster.name, getattr(cluster, "observation", None)
+    facts = observation.facts if observation else {}
+    is_primary = summary.code not in {note.code for note in summary.notes}
     found = facts.get("found_id", "")
-    never = (
-        done[name, OperationKind.CREATE, False]
-        and not done[name, OperationKind.CREATE, True]
+    never_created = (
+        history[name, OperationKind.CREATE, False]
+        and not history[name, OperationKind.CREATE, True]
     )
     return ClusterSituation(
         spec=cluster.to_spec(cluster.members.all()),
-        state=told.state,
-        code=told.code if leads else "",
-        commands=told.commands,
+        state=summary.state,
+        code=summary.code if is_primary else "",
+        commands=summary.commands,
         voters=tuple(_voter(m) for m in cluster.members.all() if _votes(m)),
         is_paused=cluster.hands_off,
-        has_formed=bool(cluster.adopted) or not never,
+        has_formed=bool(cluster.adopted) or not never_created,
         can_accept=found not in {"", cluster.etcd_id}
         or RevisionWatermark.from_facts(facts).went_back,
-        wants_login=told.wants_login,
-        lacks_credentials=told.is_shut_out,
+        wants_login=summary.wants_login,
+        lacks_credentials=summary.is_shut_out,
         running=last.kind if last and not last.is_over else "",
         is_held=last is not None and last.paused_at is not None,
         unfinished=_retryable_kind(cluster, last),
         divergent_member=next(iter(facts.get("odd", ())), ""),
         corrupt_member=next(iter(facts.get("corrupt", ())), ""),
         proposed_quota=facts.get("proposed_quota"),
-        repairs=done[name, OperationKind.REPAIR, True]
-        + done[name, OperationKind.REPAIR, False],
+        repairs=history[name, OperationKind.REPAIR, True]
+        + history[name, OperationKind.REPAIR, False],
     )
 
 
@@ -169,15 +171,15 @@ def _votes(member: Member) -> bool:
 
 
 def _voter(member: Member) -> ObservedVoter:
-    seen, host = getattr(member, "observation", None), member.host
-    facts = seen.facts if seen else {}
-    looked = getattr(host, "observation", None)
+    observation, host = getattr(member, "observation", None), member.host
+    facts = observation.facts if observation else {}
+    host_observation = getattr(host, "observation", None)
     return ObservedVoter(
         spec=member.to_spec(),
-        status=seen.status if seen else "",
+        status=observation.status if observation else "",
         serves=bool(facts.get("serves")),
         cause=facts.get("cause", ""),
-        is_host_usable=looked is None or looked.status == "usable",
+        is_host_usable=host_observation is None or host_observation.status == "usable",
     )
 
 

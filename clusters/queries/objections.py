@@ -35,120 +35,137 @@ from clusters.models.operation import OperationKind
 from clusters.queries.wishes import ChangeContext
 
 
-def adoptable_members(asked: ChangeContext) -> tuple[MemberSpec, ...]:
+def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
     """Members that somebody has announced by hand, and that can run here."""
-    strangers = asked.manual_changes["strangers"]
-    urls = [stranger["url"] for stranger in strangers if not stranger["name"]]
-    found = (allocate_for_peer_url(asked.spec, url, asked.candidates) for url in urls)
+    unknown_members = context.manual_changes["strangers"]
+    urls = [unknown["url"] for unknown in unknown_members if not unknown["name"]]
+    found = (
+        allocate_for_peer_url(context.spec, url, context.candidates) for url in urls
+    )
     return tuple(member for member in found if member is not None)
 
 
-def target_version(asked: ChangeContext) -> str:
+def target_version(context: ChangeContext) -> str:
     """The release that was asked for, or the next one on the way."""
-    if written := asked.change_request.version:
-        hosts = [asked.candidates[host] for host in asked.spec.hosts]
-        written = resolve_version(
-            written, hosts, image=asked.change_request.image, running=asked.spec.version
+    if requested := context.change_request.version:
+        hosts = [context.candidates[host] for host in context.spec.hosts]
+        requested = resolve_version(
+            requested,
+            hosts,
+            image=context.change_request.image,
+            running=context.spec.version,
         )
-        return str(Version.parse(written) or written)
-    is_upgrade = asked.change_request.kind == OperationKind.UPGRADE
+        return str(Version.parse(requested) or requested)
+    is_upgrade = context.change_request.kind == OperationKind.UPGRADE
     goal = default_upgrade_target if is_upgrade else default_downgrade_target
-    return goal(asked.spec.version)
+    return goal(context.spec.version)
 
 
-def _validate_add(asked: ChangeContext) -> Iterator[Problem]:
-    spec, wish = asked.spec, asked.change_request
+def _validate_add(context: ChangeContext) -> Iterator[Problem]:
+    spec, change_request = context.spec, context.change_request
     yield from size_problems(spec, spec.size + 1, "members")
-    yield from name_problems(spec, wish.name)
-    yield from joining_problems(spec, asked.observed, wish.hosts, asked.candidates)
+    yield from name_problems(spec, change_request.name)
+    yield from joining_problems(
+        spec, context.observed, change_request.hosts, context.candidates
+    )
     yield from even_size_problems(spec.size + 1)
 
 
-def _validate_remove(asked: ChangeContext) -> Iterator[Problem]:
-    wrong = tuple(leaving_problems(asked.spec, asked.member))
-    yield from wrong
-    if asked.member.counts and not wrong:
-        yield from even_size_problems(asked.spec.size - 1)
+def _validate_remove(context: ChangeContext) -> Iterator[Problem]:
+    problems = tuple(leaving_problems(context.spec, context.member))
+    yield from problems
+    if context.member.counts and not problems:
+        yield from even_size_problems(context.spec.size - 1)
 
 
-def _validate_resize(asked: ChangeContext) -> Iterator[Problem]:
-    spec, wish = asked.spec, asked.change_request
-    yield from resize_problems(spec, wish.size)
-    if wish.size > spec.size:
-        yield from joining_problems(spec, asked.observed, wish.hosts, asked.candidates)
+def _validate_resize(context: ChangeContext) -> Iterator[Problem]:
+    spec, change_request = context.spec, context.change_request
+    yield from resize_problems(spec, change_request.size)
+    if change_request.size > spec.size:
+        yield from joining_problems(
+            spec, context.observed, change_request.hosts, context.candidates
+        )
 
 
-def _validate_restart(asked: ChangeContext) -> Iterator[Problem]:
+def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
     """One member, or all that run."""
-    if asked.change_request.member:
-        yield from stopping_problems(asked.member, asked.observed)
+    if context.change_request.member:
+        yield from stopping_problems(context.member, context.observed)
     else:
-        yield from _validate_rolling(asked)
+        yield from _validate_rolling(context)
 
 
-def _validate_rolling(asked: ChangeContext) -> Iterator[Problem]:
+def _validate_rolling(context: ChangeContext) -> Iterator[Problem]:
     """There must be somebody to whom it can be done."""
-    if not get_restart_order(asked.spec, asked.observed):
+    if not get_restart_order(context.spec, context.observed):
         text = say("The cluster has no quorum. Start its members first.")
         yield Problem(field="members", code="no_quorum", text=text)
 
 
-def _validate_configure(asked: ChangeContext) -> Iterator[Problem]:
-    spec, wish = asked.spec, asked.change_request
-    wrong = tuple(
-        setting_problems(spec, wish.container, asked.candidates, asked.db_size)
-    )
-    yield from wrong
-    if all(problem.can_accept for problem in wrong):
-        yield from option_change_problems(
-            spec, wish.options, wish.container, asked.db_size
+def _validate_configure(context: ChangeContext) -> Iterator[Problem]:
+    spec, change_request = context.spec, context.change_request
+    problems = tuple(
+        setting_problems(
+            spec, change_request.container, context.candidates, context.db_size
         )
-    yield from all_serve_problems(asked.spec, asked.observed)
+    )
+    yield from problems
+    if all(problem.can_accept for problem in problems):
+        yield from option_change_problems(
+            spec, change_request.options, change_request.container, context.db_size
+        )
+    yield from all_serve_problems(context.spec, context.observed)
 
 
-def _validate_upgrade(asked: ChangeContext) -> Iterator[Problem]:
-    goal = target_version(asked)
+def _validate_upgrade(context: ChangeContext) -> Iterator[Problem]:
+    goal = target_version(context)
     yield from upgrade_problems(
-        asked.spec, goal, asked.change_request.image, asked.observed.releases
+        context.spec, goal, context.change_request.image, context.observed.releases
     )
-    if asked.has_authentication:
-        yield from authentication_problems(asked.spec.version, goal)
-    yield from _validate_release_change(asked, goal)
+    if context.has_authentication:
+        yield from authentication_problems(context.spec.version, goal)
+    yield from _validate_release_change(context, goal)
 
 
-def _validate_downgrade(asked: ChangeContext) -> Iterator[Problem]:
-    goal = target_version(asked)
+def _validate_downgrade(context: ChangeContext) -> Iterator[Problem]:
+    goal = target_version(context)
     yield from downgrade_problems(
-        asked.spec, goal, asked.change_request.image, asked.observed.releases
+        context.spec, goal, context.change_request.image, context.observed.releases
     )
-    yield from _validate_release_change(asked, goal)
+    yield from _validate_release_change(context, goal)
 
 
-def _validate_release_change(asked: ChangeContext, goal: str) -> Iterator[Problem]:
+def _validate_release_change(context: ChangeContext, goal: str) -> Iterator[Problem]:
     """Only when all members run do they agree on how they work together."""
-    down = [m.name for m in asked.spec.peers if m.name not in asked.observed.serving]
+    down = [
+        m.name for m in context.spec.peers if m.name not in context.observed.serving
+    ]
     if down:
         text = say(
             "{names} must serve first: a version change needs all members.",
             names=", ".join(down),
         )
         yield Problem(field="members", code="other_member_down", text=text)
-    offers = [asked.candidates[host] for host in asked.spec.hosts]
-    if not asked.spec.capabilities.images:
-        yield from host_release_problems(offers, goal)
+    candidates = [context.candidates[host] for host in context.spec.hosts]
+    if not context.spec.capabilities.images:
+        yield from host_release_problems(candidates, goal)
 
 
-def _validate_align(asked: ChangeContext) -> Iterator[Problem]:
+def _validate_align(context: ChangeContext) -> Iterator[Problem]:
     """What runs elsewhere can stay in the list, but not come under the panel."""
-    strangers, missing = (
-        asked.manual_changes["strangers"],
-        asked.manual_changes["missing"],
+    unknown_members, missing = (
+        context.manual_changes["strangers"],
+        context.manual_changes["missing"],
     )
-    if not strangers and not missing:
+    if not unknown_members and not missing:
         text = say("etcd's member list matches the configuration.")
         yield Problem(field="members", code="nothing_to_align", text=text)
-    elif asked.change_request.keeps and not missing and not adoptable_members(asked):
-        names = ", ".join(stranger["name"] or stranger["url"] for stranger in strangers)
+    elif (
+        context.change_request.keeps and not missing and not adoptable_members(context)
+    ):
+        names = ", ".join(
+            unknown["name"] or unknown["url"] for unknown in unknown_members
+        )
         text = say(
             "The panel cannot start or stop {names}, so it cannot be added to the "
             "configuration. Remove the member, or leave it as it is.",
@@ -162,17 +179,21 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.REMOVE: _validate_remove,
     OperationKind.RESIZE: _validate_resize,
     OperationKind.ALIGN: _validate_align,
-    OperationKind.LEAD: lambda asked: move_leader_problems(
-        asked.member, asked.observed
+    OperationKind.LEAD: lambda context: move_leader_problems(
+        context.member, context.observed
     ),
-    OperationKind.STOP: lambda asked: stopping_problems(asked.member, asked.observed),
-    OperationKind.START: lambda asked: starting_problems(asked.member, asked.observed),
+    OperationKind.STOP: lambda context: stopping_problems(
+        context.member, context.observed
+    ),
+    OperationKind.START: lambda context: starting_problems(
+        context.member, context.observed
+    ),
     OperationKind.RESTART: _validate_restart,
     OperationKind.CONFIGURE: _validate_configure,
     OperationKind.UPGRADE: _validate_upgrade,
     OperationKind.DOWNGRADE: _validate_downgrade,
-    OperationKind.COMPACT: lambda _asked: iter(()),
+    OperationKind.COMPACT: lambda _context: iter(()),
     OperationKind.DEFRAGMENT: _validate_rolling,
-    OperationKind.CLEAR_ALARMS: lambda _asked: iter(()),
-    OperationKind.FREE_SPACE: lambda _asked: iter(()),
+    OperationKind.CLEAR_ALARMS: lambda _context: iter(()),
+    OperationKind.FREE_SPACE: lambda _context: iter(()),
 }

@@ -45,16 +45,16 @@ def machine_key(host: Host) -> str:
 
 def _candidate(host: Host, leased: Mapping[int, str]) -> HostCandidate:
     facts = _facts(host)
-    seen = facts.repository if facts else ""
+    observed_repository = facts.repository if facts else ""
     return HostCandidate(
         name=host.name,
         kind=HostKind(host.kind),
-        image_repository=host.image_repository or seen,
+        image_repository=host.image_repository or observed_repository,
         facts=facts,
         leased=leased,
     )
 
 
 def _facts(host: Host) -> HostFacts | None:
-    seen = getattr(host, "observation", None)
-    return HostFacts.from_json(seen.facts) if seen else None
+    observation = getattr(host, "observation", None)
+    return HostFacts.from_json(observation.facts) if observation else None

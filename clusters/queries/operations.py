@@ -189,31 +189,31 @@ def _find(operation_id: uuid.UUID) -> Operation:
 
 def _can_cancel(operation: Operation, course: RolloutProgress) -> bool:
     """What cannot be taken back still stops between two members."""
-    is_asked = operation.is_over or operation.cancel_requested_at is not None
-    return not is_asked and (operation.can_cancel or course.next is not None)
+    is_ending = operation.is_over or operation.cancel_requested_at is not None
+    return not is_ending and (operation.can_cancel or course.next is not None)
 
 
 def _pause_fields(operation: Operation, course: RolloutProgress) -> dict[str, Any]:
     """What there is to say of a pause, and what may be asked."""
     is_ending = bool(operation.cancel_requested_at or operation.ending)
-    goes_on = not operation.is_over and not is_ending
-    is_asked = bool(operation.pause_actor)
-    has_border = operation.plan is None or course.next is not None
+    is_active = not operation.is_over and not is_ending
+    is_pause_requested = bool(operation.pause_actor)
+    has_pause_point = operation.plan is None or course.next is not None
     rules, latest = operation.rules, course.latest
-    is_returnable = (
+    can_roll_back = (
         operation.paused_at and rules.rollback and rules.rollback.turn_target
     )
     return {
-        "is_pausing": goes_on and is_asked and operation.paused_at is None,
-        "can_pause": goes_on
-        and not is_asked
+        "is_pausing": is_active and is_pause_requested and operation.paused_at is None,
+        "can_pause": is_active
+        and not is_pause_requested
         and bool(rules.progress_message)
-        and has_border,
-        "can_resume": goes_on and is_asked and not operation.takes_back,
+        and has_pause_point,
+        "can_resume": is_active and is_pause_requested and not operation.takes_back,
         "how_far": translate(rules.describe_progress(course))
-        if goes_on and course.turns
+        if is_active and course.turns
         else "",
-        "latest_member": latest.member if latest and is_returnable else "",
+        "latest_member": latest.member if latest and can_roll_back else "",
     }
 
 
@@ -269,10 +269,10 @@ def _step(step: StepRecord, course: RolloutProgress) -> StepLine:
 
 def _step_message(step: StepRecord) -> str:
     """Never empty for a failure: pages would show why the step was planned instead."""
-    told = translate_stored(step.message)
-    if step.state == StepState.FAILED and not told:
+    message = translate_stored(step.message)
+    if step.state == StepState.FAILED and not message:
         return translate(say("It failed without a reason. See the log."))
-    return told
+    return message
 
 
 def _line(event: Event) -> EventLine:

@@ -119,44 +119,44 @@ def overview(
     limit: int = PAGE_SIZE,
 ) -> Overview:
     """Clusters in any order; a `-` before the key of a sort turns it round."""
-    named = Q(name__contains=search.lower()) if search else Q()
-    everywhere = _count(named)
-    counts = {key: found for key, (_, found) in everywhere.items() if found}
+    name_filter = Q(name__contains=search.lower()) if search else Q()
+    totals = _count(name_filter)
+    counts = {key: found for key, (_, found) in totals.items() if found}
     matching = counts.get(state, 0) if state else sum(counts.values())
     pages = max(1, -(-matching // limit))
     page = min(max(page, 1), pages)
-    rows = with_state(with_observation().filter(named, serves=""))
+    rows = with_state(with_observation().filter(name_filter, serves=""))
     rows = rows.annotate(backed_up_at=newest_verified())
     if state:
         rows = rows.filter(state=state)
     if sort == "state":
-        rows = rows.filter(pk__in=_most_severe(named, page * limit))
+        rows = rows.filter(pk__in=_most_severe(name_filter, page * limit))
     first = (page - 1) * limit
-    shown = _overview_rows(rows.order_by(*_order(sort))[first : first + limit])
-    late = (row.verdict for row in shown if row.verdict.is_out_of_date)
+    overview_rows = _overview_rows(rows.order_by(*_order(sort))[first : first + limit])
+    stale = (row.verdict for row in overview_rows if row.verdict.is_out_of_date)
     return Overview(
-        rows=shown,
-        out_of_date=next(late, None),
+        rows=overview_rows,
+        out_of_date=next(stale, None),
         counts=counts,
-        total=sum(total for total, _ in everywhere.values()),
-        ill=sum(everywhere[state.value][0] for state in UNHEALTHY_STATES),
+        total=sum(total for total, _ in totals.values()),
+        ill=sum(totals[state.value][0] for state in UNHEALTHY_STATES),
         page=page,
         pages=pages,
     )
 
 
-def _count(named: Q) -> dict[str, tuple[int, int]]:
+def _count(name_filter: Q) -> dict[str, tuple[int, int]]:
     """Return by state, worst first, the number of clusters and of those that match.
 
     Only the exceptions are grouped by state; all other clusters are healthy.
     """
     totals = {
         "total": Count("*"),
-        "found": Count("pk", filter=named) if named else Count("*"),
+        "found": Count("pk", filter=name_filter) if name_filter else Count("*"),
     }
     exceptions = with_state(Cluster.objects.filter(pk__in=exception_ids())).order_by()
-    shown = Case(When(serves="", then=F("state")), default=Value(_STORES))
-    groups = exceptions.values(group=shown).annotate(**totals)
+    overview_rows = Case(When(serves="", then=F("state")), default=Value(_STORES))
+    groups = exceptions.values(group=overview_rows).annotate(**totals)
     everything = Cluster.objects.order_by().values(group=Value(_ALL))
     rows = groups.union(everything.annotate(**totals), all=True)
     numbers = {row["group"]: (row["total"], row["found"]) for row in rows}
@@ -169,9 +169,9 @@ def _count(named: Q) -> dict[str, tuple[int, int]]:
     return {state.value: numbers.get(state.value, (0, 0)) for state in STATES}
 
 
-def _most_severe(named: Q, count: int) -> QuerySet:
+def _most_severe(name_filter: Q, count: int) -> QuerySet:
     """Return a superset of the IDs of the first `count` clusters sorted by state."""
-    rows = with_state(Cluster.objects.filter(named, serves=""))
+    rows = with_state(Cluster.objects.filter(name_filter, serves=""))
     healthy = rows.filter(state=ClusterState.HEALTHY).order_by("name").values("pk")
     first = Cluster.objects.filter(pk__in=healthy[:count]).order_by().values("pk")
     return exception_ids().union(first, all=True)
@@ -179,39 +179,48 @@ def _most_severe(named: Q, count: int) -> QuerySet:
 
 def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
     found = list(rows)
-    busy = active_operations({cluster.name for cluster in found})
-    pairs = zip(found, row_fields(found, busy), strict=True)
-    shown = [_row(cluster, row, busy.get(cluster.name)) for cluster, row in pairs]
+    active = active_operations({cluster.name for cluster in found})
+    pairs = zip(found, row_fields(found, active), strict=True)
+    overview_rows = [
+        _row(cluster, row, active.get(cluster.name)) for cluster, row in pairs
+    ]
     # The same next step as on each cluster's page.
-    acts = recommended_actions(
-        {r.name: r.verdict for r in shown if r.verdict.state in UNHEALTHY_STATES}, busy
+    recommended = recommended_actions(
+        {
+            r.name: r.verdict
+            for r in overview_rows
+            if r.verdict.state in UNHEALTHY_STATES
+        },
+        active,
     )
     return tuple(
-        replace(row, act=acts[row.name].words) if row.name in acts else row
-        for row in shown
+        replace(row, act=recommended[row.name].words)
+        if row.name in recommended
+        else row
+        for row in overview_rows
     )
 
 
 def _row(
     cluster: Cluster, row: Mapping[str, Any], running: Operation | None
 ) -> OverviewRow:
-    verdict, facts = row["verdict"], observed_facts(cluster)
+    summary, facts = row["verdict"], observed_facts(cluster)
     backed_up_at: datetime | None = getattr(cluster, "backed_up_at", None)
     short: Mapping[str, Any] = facts.get("brief") or {}
-    if verdict.state == ClusterState.HEALTHY:
+    if summary.state == ClusterState.HEALTHY:
         cause = act = ""
-    elif short and verdict.state in UNHEALTHY_STATES:
+    elif short and summary.state in UNHEALTHY_STATES:
         cause, act = translate_stored(short["cause"]), translate_stored(short["act"])
-    elif verdict.is_out_of_date:
-        cause, act = verdict.why, ""
+    elif summary.is_out_of_date:
+        cause, act = summary.why, ""
     else:
-        cause, act = verdict.what, verdict.do
+        cause, act = summary.what, summary.do
     return OverviewRow(
         **row,
         cause=cause,
         act=act,
         db_size=facts.get("db_size"),
-        since=_since(cluster, running, verdict.state),
+        since=_since(cluster, running, summary.state),
         backed_up_at=backed_up_at,
         is_backup_old=backed_up_at is not None and is_old(backed_up_at),
     )
@@ -220,10 +229,10 @@ def _row(
 def _since(cluster: Cluster, running: Operation | None, state: str) -> datetime | None:
     if running and state in {ClusterState.CREATING, ClusterState.DELETING}:
         return running.created_at
-    seen: Observation | None = getattr(cluster, "observation", None)
-    if seen is None:
+    observation: Observation | None = getattr(cluster, "observation", None)
+    if observation is None:
         return cluster.created_at
-    return seen.seen_at if state == ClusterState.UNKNOWN else seen.since
+    return observation.seen_at if state == ClusterState.UNKNOWN else observation.since
 
 
 def _order(sort: str) -> list[OrderBy]:
@@ -256,11 +265,11 @@ def _severity() -> Case:
 def _last_known() -> Case:
     """Without a worker all are unknown: the ill ones still come first."""
     unknown = ClusterState.UNKNOWN.value
-    seen = [
+    ranks = [
         When(state=unknown, observation__status=state.value, then=Value(number))
         for number, state in enumerate(STATES)
     ]
-    return Case(*seen, default=Value(len(STATES)), output_field=IntegerField())
+    return Case(*ranks, default=Value(len(STATES)), output_field=IntegerField())
 
 
 def _version() -> Case:

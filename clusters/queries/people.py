@@ -66,11 +66,11 @@ def api_tokens(user_id: int | None) -> tuple[ApiTokenRow, ...]:
     return tuple(map(_token, rows.order_by("-created")))
 
 
-def api_token(reader: User | None, key: str) -> ApiTokenRow:
+def api_token(user: User | None, key: str) -> ApiTokenRow:
     """One of the reader's own, or any for a superuser."""
     rows: QuerySet[ApiToken] = ApiToken.objects.filter(token_key=key)
-    if reader is not None and not reader.is_superuser:
-        rows = rows.filter(user=reader)
+    if user is not None and not user.is_superuser:
+        rows = rows.filter(user=user)
     token = rows.first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")

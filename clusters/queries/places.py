@@ -16,15 +16,15 @@ def public_service() -> str:
 def discovery_resources() -> DiscoveryResources:
     """Every discovery store that stays, the public service, and the subnets that are
     lent."""
-    leaving = Operation.objects.filter(
+    deletions = Operation.objects.filter(
         state__in=ACTIVE_STATES, kind__in=select_kinds(lambda rules: rules.removes)
     )
-    staying = Store.objects.exclude(name__in=leaving.values("cluster_name"))
-    stores = staying.select_related("cluster", "observation")
+    remaining = Store.objects.exclude(name__in=deletions.values("cluster_name"))
+    stores = remaining.select_related("cluster", "observation")
     rows = stores.prefetch_related("cluster__members__host")
-    tickets = Cluster.objects.exclude(ticket={}).values_list("ticket", flat=True)
+    configs = Cluster.objects.exclude(ticket={}).values_list("ticket", flat=True)
     return DiscoveryResources(
         stores={store.name: store.to_offer() for store in rows},
         public_service=public_service(),
-        subnets=tuple(sorted({t["subnet"] for t in tickets if t.get("subnet")})),
+        subnets=tuple(sorted({t["subnet"] for t in configs if t.get("subnet")})),
     )

@@ -97,9 +97,9 @@ def preview_cluster(request: ClusterRequest) -> PlanPreview:
 
     It goes by what was last seen of the hosts; the worker looks again.
     """
-    offers = host_candidates()
+    candidates = host_candidates()
     return _build_preview(
-        request, _draft_spec(request, offers, discovery_resources()), offers
+        request, _draft_spec(request, candidates, discovery_resources()), candidates
     )
 
 
@@ -126,14 +126,14 @@ def evaluate_cluster(
 
 
 def _build_preview(
-    request: ClusterRequest, spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+    request: ClusterRequest, spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> PlanPreview:
-    steps = plan_create(spec, _assumed_state(spec, offers))
+    steps = plan_create(spec, _assumed_state(spec, candidates))
     return PlanPreview(
         spec=spec,
         name=spec.name,
         version=spec.version,
-        image=_image(spec, offers) if spec.capabilities.images else "",
+        image=_image(spec, candidates) if spec.capabilities.images else "",
         network=spec.network_name if spec.capabilities.networks else "",
         token=spec.token,
         cluster_id=as_hex_or_empty(spec.predicted_cluster_id()),
@@ -154,19 +154,19 @@ def _build_preview(
 
 def request_warnings(request: ClusterRequest) -> tuple[Problem, ...]:
     """Every warning of a request, whether it was accepted or not."""
-    offers = host_candidates()
-    request = with_default_host(request, offers)
-    found = tuple(request_problems(request, offers, discovery_resources()))
-    return _warnings(request, found, offers)
+    candidates = host_candidates()
+    request = with_default_host(request, candidates)
+    found = tuple(request_problems(request, candidates, discovery_resources()))
+    return _warnings(request, found, candidates)
 
 
 def _warnings(
     request: ClusterRequest,
     found: Sequence[Problem],
-    offers: Mapping[str, HostCandidate],
+    candidates: Mapping[str, HostCandidate],
 ) -> tuple[Problem, ...]:
     """Those among the problems, and those of the version that would be chosen."""
-    chosen = [offers[name] for name in request.hosts if name in offers]
+    chosen = [candidates[name] for name in request.hosts if name in candidates]
     if chosen and not request.version:
         version = image_version(request.image) or default_version(chosen, request)
         found = (*found, *version_problems(str(version)))
@@ -175,12 +175,12 @@ def _warnings(
 
 def _draft_spec(
     request: ClusterRequest,
-    offers: Mapping[str, HostCandidate],
-    places: DiscoveryResources,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources,
 ) -> ClusterSpec:
     taken = name_problems(request.name)
     try:
-        spec = build_spec(request, offers, places)
+        spec = build_spec(request, candidates, resources)
     except SpecError as error:
         raise SpecError((*taken, *error.problems)) from error
     if taken:
@@ -215,24 +215,24 @@ def planned_step(step: Step) -> PlannedStep:
     )
 
 
-def _image(spec: ClusterSpec, offers: Mapping[str, HostCandidate]) -> str:
+def _image(spec: ClusterSpec, candidates: Mapping[str, HostCandidate]) -> str:
     """The reference that is pulled; empty while the host's repository is unknown."""
-    repository = offers[spec.hosts[0]].image_repository
+    repository = candidates[spec.hosts[0]].image_repository
     if not spec.image and not repository:
         return ""
     return full_reference(spec.image, repository, spec.version)
 
 
 def _assumed_state(
-    spec: ClusterSpec, offers: Mapping[str, HostCandidate]
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> ObservedCluster:
     hosts = {}
     for name in spec.hosts:
-        facts = offers[name].facts or HostFacts(usable=True)
-        reference = _image(spec, offers)
-        is_there = not spec.image and spec.version in facts.versions
+        facts = candidates[name].facts or HostFacts(usable=True)
+        reference = _image(spec, candidates)
+        has_image = not spec.image and spec.version in facts.versions
         image = (
-            ObservedImage(id="", reference=reference, pinned="") if is_there else None
+            ObservedImage(id="", reference=reference, pinned="") if has_image else None
         )
         hosts[name] = ObservedHost(name=name, facts=facts, image=image)
     return ObservedCluster(installation="", hosts=hosts)

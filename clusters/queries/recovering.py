@@ -98,39 +98,43 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
     spec = cluster.to_spec()
     rows = cluster.members.select_related("host__observation", "observation")
     voters = [row for row in rows if row.role != Role.PROXY and row.counts]
-    asked = _relocation(spec, voters, hosts)
+    relocation = _relocation(spec, voters, hosts)
     members = tuple(_survivor(row) for row in voters)
     needed = quorum(len(members))
-    there = [m for m in members if m.has_data and m.is_host_usable]
-    left = SurvivorSummary(
+    with_data = [m for m in members if m.has_data and m.is_host_usable]
+    remaining = SurvivorSummary(
         serving=sum(member.serves for member in members),
         needed=needed,
         has_data=any(member.is_left for member in members),
-        can_return=len(there) >= needed,
+        can_return=len(with_data) >= needed,
     )
-    kept = None if left.has_data else newest_snapshot(cluster)
-    problems = tuple(recovery_problems(cluster, left, kept, asked))
-    then = relocate_members(asked) if all(p.can_accept for p in problems) else spec
+    snapshot = None if remaining.has_data else newest_snapshot(cluster)
+    problems = tuple(recovery_problems(cluster, remaining, snapshot, relocation))
+    target = (
+        relocate_members(relocation) if all(p.can_accept for p in problems) else spec
+    )
     reached = RevisionWatermark.from_facts(observed_facts(cluster))
-    known = kept.revision if kept else max((m.revision for m in members), default=0)
+    known_revision = (
+        snapshot.revision if snapshot else max((m.revision for m in members), default=0)
+    )
     return RecoveryView(
         cluster=name,
-        members=tuple(_with_new_host(member, then) for member in members),
+        members=tuple(_with_new_host(member, target) for member in members),
         needed=needed,
-        can_return=left.can_return,
+        can_return=remaining.can_return,
         problems=problems,
-        lost=describe_lost_writes(reached, known),
-        snapshot=snapshot_row(kept.pk) if kept else None,
-        lone_host=_single_host(spec, then),
-        places=asked.usable if asked.moving_members else (),
-        request=_build_request(asked, then, members, reached, kept),
+        lost=describe_lost_writes(reached, known_revision),
+        snapshot=snapshot_row(snapshot.pk) if snapshot else None,
+        lone_host=_single_host(spec, target),
+        places=relocation.usable if relocation.moving_members else (),
+        request=_build_request(relocation, target, members, reached, snapshot),
     )
 
 
 def _relocation(
     spec: ClusterSpec, voters: Collection[Member], hosts: Sequence[str]
 ) -> Relocation:
-    alike = Member.objects.filter(cluster__network=spec.network or None)
+    same_network = Member.objects.filter(cluster__network=spec.network or None)
     rows = Host.objects.all()
     return Relocation(
         spec=spec,
@@ -139,7 +143,7 @@ def _relocation(
         ),
         candidates=host_candidates(),
         hosts=tuple(hosts),
-        connected=frozenset(alike.values_list("host__name", flat=True)),
+        connected=frozenset(same_network.values_list("host__name", flat=True)),
         machines={host.name: _machine(host) for host in rows},
     )
 
@@ -152,15 +156,16 @@ def _machine(host: Host) -> str:
 
 
 def _survivor(row: Member) -> SurvivorView:
-    seen = getattr(row, "observation", None)
-    facts = seen.facts if seen else {}
+    observation = getattr(row, "observation", None)
+    facts = observation.facts if observation else {}
     is_damaged = facts.get("cause") == "data_damaged"
     return SurvivorView(
         name=row.name,
         host=row.host.name,
         serves=bool(facts.get("serves")),
         answers=bool(facts.get("id")),
-        has_data=not is_damaged and (seen is None or seen.status != MemberStatus.LOST),
+        has_data=not is_damaged
+        and (observation is None or observation.status != MemberStatus.LOST),
         is_damaged=is_damaged,
         is_host_usable=_is_usable(row.host),
         revision=facts.get("revision", 0),
@@ -168,32 +173,32 @@ def _survivor(row: Member) -> SurvivorView:
 
 
 def _is_usable(host: Host) -> bool:
-    seen = getattr(host, "observation", None)
-    return seen is None or seen.status == "usable"
+    observation = getattr(host, "observation", None)
+    return observation is None or observation.status == "usable"
 
 
-def _with_new_host(member: SurvivorView, then: ClusterSpec) -> SurvivorView:
-    host = then.member(member.name).host
+def _with_new_host(member: SurvivorView, target: ClusterSpec) -> SurvivorView:
+    host = target.member(member.name).host
     return member if host == member.host else replace(member, goes_to=host)
 
 
-def _single_host(now: ClusterSpec, then: ClusterSpec) -> str:
-    is_lone = len(then.voters) > 1 and len(then.hosts) == 1 < len(now.hosts)
-    return then.hosts[0] if is_lone else ""
+def _single_host(current: ClusterSpec, target: ClusterSpec) -> str:
+    is_single = len(target.voters) > 1 and len(target.hosts) == 1 < len(current.hosts)
+    return target.hosts[0] if is_single else ""
 
 
 def _build_request(
-    asked: Relocation,
-    then: ClusterSpec,
+    relocation: Relocation,
+    target: ClusterSpec,
     members: Collection[SurvivorView],
     reached: RevisionWatermark,
-    kept: Snapshot | None,
+    snapshot: Snapshot | None,
 ) -> dict[str, Any]:
     """What the operation is told, and what its report will need."""
-    moving = {member.name for member in asked.moving_members}
-    places = {
+    moving = {member.name for member in relocation.moving_members}
+    placements = {
         member.name: {name: getattr(member, name) for name in LOCATION_FIELDS}
-        for member in then.members
+        for member in target.members
         if member.name in moving
     }
     found: dict[str, Any] = {
@@ -201,11 +206,15 @@ def _build_request(
         "gone": [m.name for m in members if not m.has_data and not m.is_damaged],
         "places": {m.name: m.host for m in members},
     }
-    if kept:
+    if snapshot:
         found |= {
-            "keys": kept.manifest["keys"],
-            "revision": kept.revision,
-            "taken_at": kept.taken_at.strftime("%Y-%m-%d %H:%M"),
+            "keys": snapshot.manifest["keys"],
+            "revision": snapshot.revision,
+            "taken_at": snapshot.taken_at.strftime("%Y-%m-%d %H:%M"),
         }
-    moved = {"places": places, "bind_address": then.bind_address} if places else {}
-    return {"found": found, **moved, **({"snapshot": kept.key} if kept else {})}
+    moved = (
+        {"places": placements, "bind_address": target.bind_address}
+        if placements
+        else {}
+    )
+    return {"found": found, **moved, **({"snapshot": snapshot.key} if snapshot else {})}

@@ -77,7 +77,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
         return None  # of an earlier version of the panel, which noted less
     step = last.steps.filter(kind=StepKind.TAKE_OFFLINE_SNAPSHOT).first()
     data = step.result if step and "snapshot" not in last.request else found
-    now = {member.name: member.host.name for member in cluster.members.all()}
+    current_hosts = {member.name: member.host.name for member in cluster.members.all()}
     moved = last.request.get("places", {})
     return RecoveryReport(
         operation=str(last.pk),
@@ -89,9 +89,9 @@ def recovery_report(name: str) -> RecoveryReport | None:
             RevisionWatermark(**found["reached"]), data["revision"]
         ),
         moved=tuple(
-            (name, host, now[name])
+            (name, host, current_hosts[name])
             for name, host in found["places"].items()
-            if name in moved and name in now
+            if name in moved and name in current_hosts
         ),
         left=_previous_data(cluster, last),
         hands_off=cluster.hands_off,
@@ -121,13 +121,13 @@ def _previous_data(cluster: Cluster, recovery: Operation) -> tuple[PreviousData,
     replaced = {old["volume"] for old in planned if not old["since"]}
     spec = cluster.to_spec()
     usable = Host.objects.filter(observation__status="usable")
-    there = set(usable.values_list("name", flat=True))
+    usable_hosts = set(usable.values_list("name", flat=True))
     return tuple(
         PreviousData(
             member=old.member,
             host=old.host,
             volume=old.volume,
-            is_away=old.host not in there,
+            is_away=old.host not in usable_hosts,
             was_gone=old.member in gone,
             kept_until=datetime.fromisoformat(old.since) + timedelta(days=old.days)
             if old.since

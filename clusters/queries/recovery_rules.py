@@ -51,47 +51,50 @@ def newest_snapshot(cluster: Cluster) -> Snapshot | None:
 
 
 def recovery_problems(
-    cluster: Cluster, left: SurvivorSummary, kept: Snapshot | None, asked: Relocation
+    cluster: Cluster,
+    remaining: SurvivorSummary,
+    snapshot: Snapshot | None,
+    relocation: Relocation,
 ) -> Iterator[Problem]:
-    """`kept` is the snapshot that it would begin with, where nothing else is left."""
+    """`snapshot` is the snapshot that it would begin with, where nothing else is left."""
     name = cluster.name
-    if left.serving >= left.needed:
+    if remaining.serving >= remaining.needed:
         text = say("{name} has a quorum. Replace the lost members.", name=name)
         yield Problem(field="name", code="has_quorum", text=text)
         return
-    if not left.has_data and kept is None:
+    if not remaining.has_data and snapshot is None:
         yield Problem(
-            field="name", code="nothing_left", text=_no_data_message(name, asked)
+            field="name", code="nothing_left", text=_no_data_message(name, relocation)
         )
         return
-    if left.can_return:
+    if remaining.can_return:
         text = say(
             "Enough members still have their data. Start them, and nothing is lost."
         )
         yield Problem(field="name", code="can_return", text=text, can_accept=True)
-    if kept is not None:
-        yield from in_place_problems(cluster, kept)
-        yield _snapshot_warning(name, kept)
-    yield from relocation_problems(asked)
+    if snapshot is not None:
+        yield from in_place_problems(cluster, snapshot)
+        yield _snapshot_warning(name, snapshot)
+    yield from relocation_problems(relocation)
 
 
-def _no_data_message(name: str, asked: Relocation) -> Text:
-    if not asked.unreachable:
+def _no_data_message(name: str, relocation: Relocation) -> Text:
+    if not relocation.unreachable:
         return say("No member of {name} has any data left.", name=name)
     return say(
         "No data of {name} is available: cannot reach {hosts}, and there is no "
         "snapshot. The data can be recovered only if the host returns.",
         name=name,
-        hosts=", ".join(sorted(asked.unreachable)),
+        hosts=", ".join(sorted(relocation.unreachable)),
     )
 
 
-def _snapshot_warning(name: str, kept: Snapshot) -> Problem:
+def _snapshot_warning(name: str, snapshot: Snapshot) -> Problem:
     text = say(
         "No member of {name} has reachable data. Recovery would use the newest "
         "snapshot, from {when} UTC ({keys} keys), which lacks all later writes.",
         name=name,
-        when=kept.taken_at.strftime("%Y-%m-%d %H:%M"),
-        keys=f"{Manifest.from_json(kept.manifest).keys:,}",
+        when=snapshot.taken_at.strftime("%Y-%m-%d %H:%M"),
+        keys=f"{Manifest.from_json(snapshot.manifest).keys:,}",
     )
     return Problem(field="name", code="from_snapshot", text=text, can_accept=True)

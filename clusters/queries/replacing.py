@@ -65,13 +65,17 @@ def preview_replacement(name: str, member: str) -> Replacement:
             code="no_such_member",
         )
     spec = row.cluster.to_spec()
-    seen = _observations(row.cluster)
-    serving = {one for one, look in seen.items() if look.facts.get("serves")}
-    has_lost = member in seen and _has_lost_data(seen[member])
+    observations = _observations(row.cluster)
+    serving = {
+        one
+        for one, observation in observations.items()
+        if observation.facts.get("serves")
+    }
+    has_lost = member in observations and _has_lost_data(observations[member])
     continues = spec.member(member).role == Role.LEARNER and not has_lost
     target = with_replacement(spec, {"member": member, "continue": continues})
     steps = plan_replace(target, assumed_state(target))
-    reserves = compute_fault_tolerance(spec, target, serving, steps)
+    tolerance = compute_fault_tolerance(spec, target, serving, steps)
     result = {"member": member, "continue": continues}
     return Replacement(
         cluster=name,
@@ -80,7 +84,7 @@ def preview_replacement(name: str, member: str) -> Replacement:
         generation=row.cluster.generation,
         is_lost=has_lost,
         continues=continues,
-        ledger=reserves,
+        ledger=tolerance,
         problems=tuple(
             replace_problems(
                 spec, spec.member(member), serving, is_lost=has_lost or continues
@@ -88,7 +92,7 @@ def preview_replacement(name: str, member: str) -> Replacement:
         ),
         steps=tuple(map(planned_step, steps)),
         text=format_plan(steps),
-        fingerprint=plan_fingerprint(row.cluster, reserves, result),
+        fingerprint=plan_fingerprint(row.cluster, tolerance, result),
     )
 
 
@@ -97,26 +101,26 @@ def _observations(cluster: Cluster) -> dict[str, Observation]:
     return {row.member.name: row for row in rows if row.member is not None}
 
 
-def _has_lost_data(seen: Observation) -> bool:
+def _has_lost_data(observation: Observation) -> bool:
     """Nothing but another copy of its data brings it back."""
-    serves, cause = seen.facts.get("serves"), seen.facts.get("cause", "")
-    return not serves and is_lost(seen.status, cause)
+    serves, cause = observation.facts.get("serves"), observation.facts.get("cause", "")
+    return not serves and is_lost(observation.status, cause)
 
 
 def assumed_state(
     spec: ClusterSpec,
-    there: Collection[MemberSpec] = (),
-    lacking: Collection[str] = (),
+    running: Collection[MemberSpec] = (),
+    missing_image: Collection[str] = (),
 ) -> ObservedCluster:
     """The image is still there, since members ran on it, but on hosts that are
-    `lacking` another one; `there` are the members that run."""
+    `missing_image` another one; `running` are the members that run."""
     image = ObservedImage(id="", reference="", pinned="")
-    names = [(member.host, spec.instance(member)) for member in there]
+    names = [(member.host, spec.instance(member)) for member in running]
     hosts = {
         host: ObservedHost(
             name=host,
             facts=HostFacts(usable=True),
-            image=None if host in lacking else image,
+            image=None if host in missing_image else image,
             instances={
                 name: ObservedInstance(id="", name=name, state=RunState.RUNNING)
                 for where, name in names

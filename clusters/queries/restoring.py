@@ -17,8 +17,8 @@ from clusters.queries.cluster_rows import observed_facts
 def snapshot_cluster(row: Snapshot) -> Cluster:
     """The cluster that a snapshot is of; NotFoundError once it was deleted."""
     known = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
-    is_there = row.cluster_uuid in known  # which may be no UUID at all
-    found = Cluster.objects.filter(pk=row.cluster_uuid).first() if is_there else None
+    exists = row.cluster_uuid in known  # which may be no UUID at all
+    found = Cluster.objects.filter(pk=row.cluster_uuid).first() if exists else None
     if found is None:
         text = say("The cluster {name} no longer exists.", name=row.cluster_name)
         if Cluster.objects.filter(name=row.cluster_name).exists():
@@ -37,22 +37,22 @@ def snapshot_cluster(row: Snapshot) -> Cluster:
 
 def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
     """What stands against a restore of the cluster itself."""
-    spec, taken = cluster.to_spec(), Manifest.from_json(row.manifest)
-    yield from restore_problems(spec, taken.etcd_version)
+    spec, manifest = cluster.to_spec(), Manifest.from_json(row.manifest)
+    yield from restore_problems(spec, manifest.etcd_version)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
-    if 0 < quota <= taken.size:
+    if 0 < quota <= manifest.size:
         text = say(
             "The snapshot size is {size} {unit}, and the quota of {name} is {quota} "
             "{unit}. The restored cluster refuses writes until you raise the quota or "
             "free space.",
-            size=format_in_unit(taken.size, taken.size),
-            quota=format_in_unit(quota, taken.size),
-            unit=get_unit_name(taken.size),
+            size=format_in_unit(manifest.size, manifest.size),
+            quota=format_in_unit(quota, manifest.size),
+            unit=get_unit_name(manifest.size),
             name=spec.name,
         )
         yield Problem(field="accept", code="exceeds_quota", text=text, can_accept=True)
     has_auth = observed_facts(cluster).get("authentication")
-    if not taken.authentication and (
+    if not manifest.authentication and (
         cluster.sealed_login if has_auth is None else has_auth
     ):
         text = say(
@@ -72,8 +72,15 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
             "A member is still joining. Wait for it to join, or remove it first."
         )
         yield Problem(field="snapshot", code="member_joining", text=text)
-    now, then = Version.parse(spec.version), Version.parse(data_version)
-    if now and then and then.major_minor > now.major_minor:
+    cluster_version, snapshot_version = (
+        Version.parse(spec.version),
+        Version.parse(data_version),
+    )
+    if (
+        cluster_version
+        and snapshot_version
+        and snapshot_version.major_minor > cluster_version.major_minor
+    ):
         text = say(
             "The snapshot is from etcd {then}. {name} runs {now}, which cannot read "
             "it. Upgrade {name} first, or restore the snapshot as a new cluster.",
@@ -87,8 +94,8 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
 def unreachable_host_problems(cluster: Cluster) -> Iterator[Problem]:
     """All members get other data, so all of their hosts must be there."""
     rows = Host.objects.filter(members__cluster=cluster, observation__isnull=False)
-    away = rows.exclude(observation__status="usable").order_by("name").distinct()
-    if names := ", ".join(away.values_list("name", flat=True)):
+    unreachable = rows.exclude(observation__status="usable").order_by("name").distinct()
+    if names := ", ".join(unreachable.values_list("name", flat=True)):
         text = say(
             "Cannot reach {hosts}, where members need this data. Try again when the "
             "host is reachable, or restore a snapshot as a new cluster.",

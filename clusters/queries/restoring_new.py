@@ -36,30 +36,30 @@ def request_from_snapshot(
 
     Its token is one of its own: a member of the old cluster can not join by mistake.
     """
-    taken = Manifest.from_json(row.manifest)
-    create = taken.create
-    like: dict[str, Any] = {
+    manifest = Manifest.from_json(row.manifest)
+    create = manifest.create
+    inherited: dict[str, Any] = {
         field: create[field]
         for field, kind in _INHERITED_FIELDS.items()
         if isinstance(create.get(field), kind)
     }
-    places = tuple(hosts) or _existing_hosts(like.get("hosts", ()))
-    if taken.uploaded:
-        like["version"] = _choose_release(taken, places)
-    elif written := known_version(str(taken.etcd_version)):
+    host_names = tuple(hosts) or _existing_hosts(inherited.get("hosts", ()))
+    if manifest.uploaded:
+        inherited["version"] = _choose_release(manifest, host_names)
+    elif version := known_version(str(manifest.etcd_version)):
         # A snapshot taken before an upgrade has the upgrade's target in `create`.
-        like["version"] = str(written)
+        inherited["version"] = str(version)
     stamp = row.key.rpartition("/")[2]
     return ClusterRequest(
         **{
-            **like,
+            **inherited,
             "name": name,
-            "hosts": places,
+            "hosts": host_names,
             "accept": tuple(accept),
             "cluster_token": f"{name}-{stamp}"[:128],
             "snapshot": row.key,
             "preferred_ports": _old_ports(row),
-            "raise_revision": _is_deleted(row) and not taken.uploaded,
+            "raise_revision": _is_deleted(row) and not manifest.uploaded,
         }
     )
 
@@ -107,16 +107,16 @@ def _is_port_pair(pair: object) -> bool:
             return False
 
 
-def _choose_release(taken: Manifest, hosts: Sequence[str]) -> str:
+def _choose_release(manifest: Manifest, hosts: Sequence[str]) -> str:
     """Nobody has chosen one: what its hosts have decides."""
-    offers = host_candidates()
-    names = hosts or [choose_default_host(offers.values())]
-    chosen = [offers[name] for name in names if name in offers]
-    return choose_restore_version(taken.etcd_version, chosen)
+    candidates = host_candidates()
+    names = hosts or [choose_default_host(candidates.values())]
+    chosen = [candidates[name] for name in names if name in candidates]
+    return choose_restore_version(manifest.etcd_version, chosen)
 
 
 def _existing_hosts(hosts: Sequence[Any]) -> tuple[str, ...]:
     """The same hosts, unless one is not there any more."""
     names = tuple(host for host in hosts if isinstance(host, str))
-    there = set(Host.objects.filter(name__in=names).values_list("name", flat=True))
-    return names if there == set(names) else ()
+    existing = set(Host.objects.filter(name__in=names).values_list("name", flat=True))
+    return names if existing == set(names) else ()

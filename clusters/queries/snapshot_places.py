@@ -37,7 +37,7 @@ class DestinationRow:
 
 
 def destination_list() -> tuple[DestinationRow, ...]:
-    return tuple(_row(place) for place in Place.objects.order_by("name"))
+    return tuple(_row(destination) for destination in Place.objects.order_by("name"))
 
 
 def destination_row(name: str) -> DestinationRow:
@@ -67,11 +67,11 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
 
 
 def find_destination(name: str) -> Place:
-    place = Place.objects.filter(name=name[:100]).first()
-    if place is None:
+    destination = Place.objects.filter(name=name[:100]).first()
+    if destination is None:
         text = say("There is no backup destination named {name}.", name=name[:60])
         raise NotFoundError(text, code="no_such_place")
-    return place
+    return destination
 
 
 def destination_name_problems(name: str) -> tuple[Problem, ...]:
@@ -81,27 +81,27 @@ def destination_name_problems(name: str) -> tuple[Problem, ...]:
     return (Problem(field="name", code="name_taken", text=text),)
 
 
-def _row(place: Place) -> DestinationRow:
-    kept = Snapshot.objects.filter(copies__place=place, deleted_at=None).aggregate(
-        count=Count("pk"), size=Sum("size")
-    )
-    here = Snapshot.objects.filter(is_here=True, deleted_at=None)
-    where = place.address
+def _row(destination: Place) -> DestinationRow:
+    totals = Snapshot.objects.filter(
+        copies__place=destination, deleted_at=None
+    ).aggregate(count=Count("pk"), size=Sum("size"))
+    local = Snapshot.objects.filter(is_here=True, deleted_at=None)
+    location = destination.address
     return DestinationRow(
-        name=place.name,
-        address=where.address,
-        endpoint=where.server if where.is_bucket else "",
-        region=where.home_region if where.is_bucket else "",
-        is_bucket=where.is_bucket,
-        is_encrypted=place.is_encrypted,
-        on_panel_disk=place.on_panel_disk,
-        usable=None if place.looked_at is None else not place.code,
-        code=place.code,
-        reason=translate_stored(place.reason),
-        cure=translate_stored(place.cure),
-        copies=kept["count"],
-        size=kept["size"] or 0,
-        waiting=here.exclude(copies__place=place).count(),
-        looked_at=place.looked_at,
-        created_at=place.created_at,
+        name=destination.name,
+        address=location.address,
+        endpoint=location.server if location.is_bucket else "",
+        region=location.home_region if location.is_bucket else "",
+        is_bucket=location.is_bucket,
+        is_encrypted=destination.is_encrypted,
+        on_panel_disk=destination.on_panel_disk,
+        usable=None if destination.looked_at is None else not destination.code,
+        code=destination.code,
+        reason=translate_stored(destination.reason),
+        cure=translate_stored(destination.cure),
+        copies=totals["count"],
+        size=totals["size"] or 0,
+        waiting=local.exclude(copies__place=destination).count(),
+        looked_at=destination.looked_at,
+        created_at=destination.created_at,
     )

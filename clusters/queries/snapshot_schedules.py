@@ -45,8 +45,8 @@ def snapshot_schedule(name: str) -> ScheduleView:
         return ScheduleView(
             hours=None, hourly=rule.hourly, daily=rule.daily, weekly=rule.weekly
         )
-    kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    last = kept.order_by("-taken_at").values_list("taken_at", flat=True).first()
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    last = snapshots.order_by("-taken_at").values_list("taken_at", flat=True).first()
     return ScheduleView(
         hours=row.hours,
         hourly=row.hourly,
@@ -58,36 +58,38 @@ def snapshot_schedule(name: str) -> ScheduleView:
 
 def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
     """As it would be; whatever is not named stays."""
-    now = snapshot_schedule(name)
-    hours = changes.get("hours", now.hours or 1)
+    current = snapshot_schedule(name)
+    hours = changes.get("hours", current.hours or 1)
     rule = RetentionRule(
-        hourly=_value_or_current(changes, "hourly", now.hourly),
-        daily=_value_or_current(changes, "daily", now.daily),
-        weekly=_value_or_current(changes, "weekly", now.weekly),
+        hourly=_value_or_current(changes, "hourly", current.hourly),
+        daily=_value_or_current(changes, "daily", current.daily),
+        weekly=_value_or_current(changes, "weekly", current.weekly),
     )
-    wrong = tuple(_problems(hours, rule))
-    going = () if wrong or hours is None else _snapshots_to_delete(name, rule)
+    problems = tuple(_problems(hours, rule))
+    to_delete = () if problems or hours is None else _snapshots_to_delete(name, rule)
     return ScheduleView(
         hours=hours,
         hourly=rule.hourly,
         daily=rule.daily,
         weekly=rule.weekly,
-        going=going,
-        problems=wrong or tuple(_deletion_warnings(going)),
+        going=to_delete,
+        problems=problems or tuple(_deletion_warnings(to_delete)),
     )
 
 
-def _value_or_current(changes: Mapping[str, int | None], name: str, now: int) -> int:
-    wanted = changes.get(name)
-    return now if wanted is None else wanted
+def _value_or_current(
+    changes: Mapping[str, int | None], name: str, current: int
+) -> int:
+    value = changes.get(name)
+    return current if value is None else value
 
 
 def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, ...]:
     cluster = find_cluster(name)
-    kept = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
-    taken = [row.as_taken() for row in kept]
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    taken = [row.as_taken() for row in snapshots]
     keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
-    return snapshot_rows(kept.filter(key__in=keys))
+    return snapshot_rows(snapshots.filter(key__in=keys))
 
 
 def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
@@ -100,14 +102,14 @@ def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
             yield Problem(field=name, code="number_invalid", text=text)
 
 
-def _deletion_warnings(going: tuple[SnapshotRow, ...]) -> Iterator[Problem]:
-    if not going:
+def _deletion_warnings(to_delete: tuple[SnapshotRow, ...]) -> Iterator[Problem]:
+    if not to_delete:
         return
-    names = [f"{row.taken_at:%Y-%m-%d %H:%M}" for row in going[:_MAX_NAMED]]
+    names = [f"{row.taken_at:%Y-%m-%d %H:%M}" for row in to_delete[:_MAX_NAMED]]
     text = say_count(
-        len(going),
+        len(to_delete),
         "This deletes {count} snapshot now: {names}.",
         "This deletes {count} snapshots now: {names}.",
-        names=", ".join([*names, *(["…"] if len(going) > _MAX_NAMED else [])]),
+        names=", ".join([*names, *(["…"] if len(to_delete) > _MAX_NAMED else [])]),
     )
     yield Problem(field="hourly", code="snapshots_go", text=text, can_accept=True)

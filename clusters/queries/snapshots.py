@@ -140,8 +140,8 @@ class _UuidText(Func):
 
 def newest_verified() -> Subquery:
     """When the last proven snapshot of each cluster in a question was taken."""
-    proven = _verified(_UuidText(OuterRef("pk")))
-    return Subquery(proven.values("taken_at")[:1])
+    verified = _verified(_UuidText(OuterRef("pk")))
+    return Subquery(verified.values("taken_at")[:1])
 
 
 def is_old(taken_at: datetime) -> bool:
@@ -205,10 +205,10 @@ def _snapshots(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
     return rows.filter(cluster_uuid=cluster_uuid) if cluster_uuid else rows
 
 
-def get_snapshot(written: uuid.UUID | str) -> Snapshot:
+def get_snapshot(snapshot_id: uuid.UUID | str) -> Snapshot:
     """By its ID; NotFoundError, also once somebody has deleted it."""
     try:
-        row = _snapshots("", "").filter(pk=uuid.UUID(str(written))).first()
+        row = _snapshots("", "").filter(pk=uuid.UUID(str(snapshot_id))).first()
     except ValueError:
         row = None
     if row is None:
@@ -223,51 +223,51 @@ def _existing_cluster_ids() -> frozenset[str]:
 def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
     if not rows:
         return ()
-    alive = _existing_cluster_ids()
-    expiry = expiry_times({row.cluster_uuid for row in rows} & alive)
+    existing = _existing_cluster_ids()
+    expiry = expiry_times({row.cluster_uuid for row in rows} & existing)
     tests = _failed_verifications().filter(
         cluster_name__in={row.cluster_name for row in rows}
     )
     failed = {test.request.get("snapshot"): test for test in tests}
-    return tuple(_row(r, alive, expiry.get(r.key), failed.get(r.key)) for r in rows)
+    return tuple(_row(r, existing, expiry.get(r.key), failed.get(r.key)) for r in rows)
 
 
 def _row(
     row: Snapshot,
-    alive: frozenset[str],
+    existing: frozenset[str],
     expires_at: datetime | None,
     failed: Operation | None,
 ) -> SnapshotRow:
-    taken = Manifest.from_json(row.manifest)
-    proof = describe_verification(taken)
-    if failed and not taken.proof:
-        why = Text.from_json(failed.explanation)
-        proof = say("verification failed: {why}", why=why)
+    manifest = Manifest.from_json(row.manifest)
+    verification = describe_verification(manifest)
+    if failed and not manifest.proof:
+        reason = Text.from_json(failed.explanation)
+        verification = say("verification failed: {why}", why=reason)
     return SnapshotRow(
         id=str(row.pk),
         cluster=row.cluster_name,
         cluster_uuid=row.cluster_uuid,
         taken_at=row.taken_at.replace(microsecond=0),
         revision=row.revision,
-        keys=taken.keys,
+        keys=manifest.keys,
         size=row.size,
-        member=taken.member,
-        etcd_version=taken.etcd_version,
-        agreement=translate(describe_agreement(taken)),
-        is_sound=taken.is_consistent,
+        member=manifest.member,
+        etcd_version=manifest.etcd_version,
+        agreement=translate(describe_agreement(manifest)),
+        is_sound=manifest.is_consistent,
         pinned=row.pinned,
-        reason=str(taken.reason),
-        reason_label=translate(reason_label(taken)),
+        reason=str(manifest.reason),
+        reason_label=translate(reason_label(manifest)),
         expires_at=expires_at,
-        before_key_drop=bool(taken.keys_dropped_at),
-        proof=translate(proof),
-        proof_failed=bool(failed or taken.proof) and not taken.is_verified,
+        before_key_drop=bool(manifest.keys_dropped_at),
+        proof=translate(verification),
+        proof_failed=bool(failed or manifest.proof) and not manifest.is_verified,
         proven_at=row.proven_at,
-        sha256=taken.sha256,
+        sha256=manifest.sha256,
         path=snapshot_file_path(row.key),
         manifest=row.manifest,
-        is_there=row.cluster_uuid in alive,
-        uploaded=taken.uploaded,
+        is_there=row.cluster_uuid in existing,
+        uploaded=manifest.uploaded,
         is_here=row.is_here,
         is_coming=row.wanted_here and not row.is_here,
         places=tuple(sorted(copy.place.name for copy in row.copies.all())),

@@ -47,17 +47,17 @@ class DatabaseSpace:
 
 def database_space(name: str) -> DatabaseSpace:
     cluster = find_cluster(name)
-    now: Mapping[str, Any] = observed_facts(cluster).get("space") or {}
-    size, in_use, quota = (now.get(key) for key in ("size", "in_use", "quota"))
+    current: Mapping[str, Any] = observed_facts(cluster).get("space") or {}
+    size, in_use, quota = (current.get(key) for key in ("size", "in_use", "quota"))
     day, month = _samples(cluster, DAY), _samples(cluster, MONTH)
-    left = _seconds_until_full(day, quota) or _seconds_until_full(month, quota)
+    seconds = _seconds_until_full(day, quota) or _seconds_until_full(month, quota)
     return DatabaseSpace(
         size=size,
         in_use=in_use,
         free=None if size is None or in_use is None else max(size - in_use, 0),
         quota=quota,
-        full_at=day[-1].at + timedelta(seconds=left) if left and day else None,
-        outlook=_outlook(left) if left else "",
+        full_at=day[-1].at + timedelta(seconds=seconds) if seconds and day else None,
+        outlook=_outlook(seconds) if seconds else "",
         day=day,
         month=month,
         compaction_note=_compaction_note(cluster),
@@ -82,13 +82,15 @@ def _samples(cluster: Cluster, resolution: Resolution) -> tuple[SizeSample, ...]
 
 
 def _seconds_until_full(sizes: Sequence[SizeSample], quota: int | None) -> float | None:
-    samples = [Sample(then.at.timestamp(), then.size, then.in_use) for then in sizes]
+    samples = [
+        Sample(sample.at.timestamp(), sample.size, sample.in_use) for sample in sizes
+    ]
     return seconds_until_full(samples, quota)
 
 
-def _outlook(left: float) -> str:
-    if left < _IN_HOURS:
-        hours = max(round(left / _HOUR), 1)
+def _outlook(seconds: float) -> str:
+    if seconds < _IN_HOURS:
+        hours = max(round(seconds / _HOUR), 1)
         text = say_count(
             hours,
             "Full in about {count} hour at this pace.",
@@ -96,7 +98,7 @@ def _outlook(left: float) -> str:
         )
     else:
         text = say_count(
-            round(left / _DAY),
+            round(seconds / _DAY),
             "Full in about {count} day at this pace.",
             "Full in about {count} days at this pace.",
         )

@@ -78,17 +78,15 @@ def store_page(name: str) -> StorePage:
     )
 
 
-def visible_store(
-    page: StorePage, reader: AbstractBaseUser | AnonymousUser
-) -> StorePage:
+def visible_store(page: StorePage, user: AbstractBaseUser | AnonymousUser) -> StorePage:
     """The same page; for a reader who may only look, without its fresh tokens."""
-    return replace(page, tokens=visible_tokens(page.tokens, reader))
+    return replace(page, tokens=visible_tokens(page.tokens, user))
 
 
 def dependent_clusters(name: str) -> tuple[str, ...]:
     """Clusters whose members may be registering in the store just now."""
-    making = select_kinds(lambda rules: rules.rolls_back)
-    building = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=making)
+    create_kinds = select_kinds(lambda rules: rules.rolls_back)
+    building = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=create_kinds)
     waiting = Cluster.objects.filter(ticket__store=name, operations__in=building)
     return tuple(waiting.order_by("name").values_list("name", flat=True).distinct())
 
@@ -99,30 +97,30 @@ def _rows() -> Any:
 
 
 def _row(store: Store) -> dict[str, Any]:
-    offer = store.to_offer()
-    seen = getattr(store, "observation", None)
-    facts = seen.facts if seen else {}
+    candidate = store.to_offer()
+    observation = getattr(store, "observation", None)
+    facts = observation.facts if observation else {}
     fresh = DiscoveryToken.objects.filter(store=store, state=TokenState.FRESH)
     return {
         "name": store.name,
         "protocol": store.protocol,
         "is_managed": store.is_managed,
-        "host": offer.host,
-        "network": offer.network,
-        "member_url": offer.member_url or f"http://{store.name}:2379",
-        "panel_url": offer.panel_url,
-        "has_tls": offer.panel_url.startswith("https://"),
+        "host": candidate.host,
+        "network": candidate.network,
+        "member_url": candidate.member_url or f"http://{store.name}:2379",
+        "panel_url": candidate.panel_url,
+        "has_tls": candidate.panel_url.startswith("https://"),
         "anonymous": store.anonymous,
         "fresh_tokens": fresh.count(),
         "needed_by": dependent_clusters(store.name),
-        "seen_at": seen.seen_at if seen else None,
+        "seen_at": observation.seen_at if observation else None,
         "created_at": store.created_at,
-        **_state(store, seen),
+        **_state(store, observation),
         **_managed_fields(store, facts),
     }
 
 
-def _state(store: Store, seen: Observation | None) -> dict[str, Any]:
+def _state(store: Store, observation: Observation | None) -> dict[str, Any]:
     """Whether it can be used; a lost key is told before anybody looks again."""
     if (lost := store.lost_key) is not None:
         return {
@@ -132,9 +130,9 @@ def _state(store: Store, seen: Observation | None) -> dict[str, Any]:
             "cure": translate(lost.advice),
             "has_login": True,
         }
-    facts = seen.facts if seen else {}
+    facts = observation.facts if observation else {}
     return {
-        "usable": None if seen is None else seen.status == "usable",
+        "usable": None if observation is None else observation.status == "usable",
         "code": facts.get("code", ""),
         "reason": translate_stored(facts.get("reason")),
         "cure": translate_stored(facts.get("cure")),

@@ -66,5 +66,5 @@ def translate_evidence(lines: list[Any]) -> tuple[str, ...]:
 def _value(name: str, value: Value) -> str | int | float:
     if isinstance(value, Text):
         return translate(value)
-    read = _PARAM_TRANSLATORS.get(name)
-    return read(value) if read and isinstance(value, str) else value
+    translator = _PARAM_TRANSLATORS.get(name)
+    return translator(value) if translator and isinstance(value, str) else value

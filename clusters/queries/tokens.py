@@ -70,9 +70,9 @@ def token_list(
     return tuple(map(_row, page)), (str(page[-1].pk) if len(found) > limit else None)
 
 
-def _find_token(written: str) -> DiscoveryToken:
+def _find_token(token_id: str) -> DiscoveryToken:
     try:
-        token = DiscoveryToken.objects.filter(pk=uuid.UUID(written)).first()
+        token = DiscoveryToken.objects.filter(pk=uuid.UUID(token_id)).first()
     except ValueError:
         token = None
     if token is None:
@@ -89,10 +89,10 @@ def token_row(token_id: uuid.UUID) -> TokenRow:
 
 
 def visible_tokens(
-    rows: Iterable[TokenRow], reader: AbstractBaseUser | AnonymousUser
+    rows: Iterable[TokenRow], user: AbstractBaseUser | AnonymousUser
 ) -> tuple[TokenRow, ...]:
     """The same rows; for a reader who may only look, without what lets in members."""
-    if not is_viewer(reader):
+    if not is_viewer(user):
         return tuple(rows)
     return tuple(
         replace(row, address="") if row.state == TokenState.FRESH else row
@@ -127,12 +127,14 @@ def _row(token: DiscoveryToken) -> TokenRow:
 
 def _state(token: DiscoveryToken) -> str:
     expires = token.expires_at
-    is_over = expires is not None and expires < timezone.now()
-    return EXPIRED if is_over and token.state == TokenState.FRESH else token.state
+    is_expired = expires is not None and expires < timezone.now()
+    return EXPIRED if is_expired and token.state == TokenState.FRESH else token.state
 
 
-def _registration_rows(kept: Iterable[dict[str, object]]) -> Iterable[RegistrationRow]:
-    for row in kept:
+def _registration_rows(
+    registrations: Iterable[dict[str, object]],
+) -> Iterable[RegistrationRow]:
+    for row in registrations:
         urls = row.get("peer_urls")
         yield RegistrationRow(
             member_id=str(row.get("member_id", "")),

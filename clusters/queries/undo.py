@@ -48,8 +48,8 @@ def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
     since = datetime.fromisoformat(cluster.earlier["since"])
     key = cluster.earlier.get("snapshot", "")
     snapshot = Snapshot.objects.filter(key=key, deleted_at=None).first()
-    kept = {old["volume"] for old in cluster.old_data}
-    has_volumes = any(spec.volume(member) in kept for member in spec.voters)
+    volumes = {old["volume"] for old in cluster.old_data}
+    has_volumes = any(spec.volume(member) in volumes for member in spec.voters)
     is_recent = timezone.now() < since + timedelta(days=PRE_RESTORE_DATA_DAYS)
     if has_volumes or (snapshot and is_recent):
         return PreRestoreData(spec=spec, since=since, snapshot=snapshot)
@@ -57,33 +57,33 @@ def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
 
 
 def pre_restore_view(name: str) -> PreRestoreView | None:
-    earlier = find_pre_restore_data(find_cluster(name))
-    if earlier is None:
+    previous = find_pre_restore_data(find_cluster(name))
+    if previous is None:
         return None
-    until = earlier.since + timedelta(days=PRE_RESTORE_DATA_DAYS)
-    snapshot = snapshot_row(earlier.snapshot.pk) if earlier.snapshot else None
-    return PreRestoreView(since=earlier.since, kept_until=until, snapshot=snapshot)
+    until = previous.since + timedelta(days=PRE_RESTORE_DATA_DAYS)
+    snapshot = snapshot_row(previous.snapshot.pk) if previous.snapshot else None
+    return PreRestoreView(since=previous.since, kept_until=until, snapshot=snapshot)
 
 
 def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
     """The part of a request that has the volumes of the previous restore saved first.
     Without a snapshot, nothing would lead to them after another restore."""
-    earlier = find_pre_restore_data(cluster)
-    return {"earlier": True} if earlier and earlier.snapshot is None else {}
+    previous = find_pre_restore_data(cluster)
+    return {"earlier": True} if previous and previous.snapshot is None else {}
 
 
 def undo_problems(name: str) -> Iterator[Problem]:
     """Errors and warnings about an undo."""
     cluster = find_cluster(name)
-    earlier = find_pre_restore_data(cluster)
+    previous = find_pre_restore_data(cluster)
     if not cluster.earlier:
         text = say("{name} was not restored.", name=name)
         yield Problem(field="name", code="nothing_to_undo", text=text)
-    elif earlier is None:
+    elif previous is None:
         text = say("The pre-restore data of {name} has been removed.", name=name)
         yield Problem(field="name", code="old_data_gone", text=text)
-    elif earlier.snapshot is None:
-        yield from restore_problems(cluster.to_spec(), earlier.spec.version)
+    elif previous.snapshot is None:
+        yield from restore_problems(cluster.to_spec(), previous.spec.version)
     else:
-        yield from in_place_problems(cluster, earlier.snapshot)
+        yield from in_place_problems(cluster, previous.snapshot)
     yield from unreachable_host_problems(cluster)

@@ -18,20 +18,20 @@ class ReleaseStepView:
     marks: tuple[AdvisoryView, ...] = ()
 
 
-def release_path(now: str, goal: str) -> tuple[ReleaseStepView, ...]:
+def release_path(current: str, goal: str) -> tuple[ReleaseStepView, ...]:
     """To the goal; to the newest release where that is further on."""
-    at, then = Version.parse(now), Version.parse(goal)
-    if at is None or then is None:
+    start, end = Version.parse(current), Version.parse(goal)
+    if start is None or end is None:
         return ()
-    stretches = find_path_to_newest(at) if then > at else find_upgrade_path(at, then)
-    if str(then) not in {stretch.version for stretch in stretches}:
-        stretches = find_upgrade_path(at, then)
+    steps = find_path_to_newest(start) if end > start else find_upgrade_path(start, end)
+    if str(end) not in {step.version for step in steps}:
+        steps = find_upgrade_path(start, end)
     return tuple(
         ReleaseStepView(
-            version=stretch.version,
-            reason=translate(stretch.reason),
-            back=translate(stretch.back),
-            marks=release_advisories(stretch.version),
+            version=step.version,
+            reason=translate(step.reason),
+            back=translate(step.back),
+            marks=release_advisories(step.version),
         )
-        for stretch in stretches
+        for step in steps
     )

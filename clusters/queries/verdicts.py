@@ -96,10 +96,10 @@ def with_state(rows: QuerySet[Cluster]) -> QuerySet:
         for kind, rules in OPERATIONS.items()
         if rules.state
     ]
-    seen = When(is_fresh=True, then=F("observation__status"))
+    observed = When(is_fresh=True, then=F("observation__status"))
     unknown = Value(ClusterState.UNKNOWN.value)
-    shown = Case(*busy, seen, default=unknown, output_field=CharField())
-    return rows.annotate(is_fresh=IS_FRESH, state=shown)
+    state = Case(*busy, observed, default=unknown, output_field=CharField())
+    return rows.annotate(is_fresh=IS_FRESH, state=state)
 
 
 def exception_ids() -> QuerySet:
@@ -137,12 +137,12 @@ def get_health_summary(
     if running is not None and (state := running.rules.state):
         what = translate(running.rules.state_message)
         return HealthSummaryView(state=state.value, what=what, why="", do="")
-    seen = getattr(cluster, "observation", None)
-    facts = seen.facts if seen else {}
-    if seen is not None and not vars(cluster)["is_fresh"]:
+    observation = getattr(cluster, "observation", None)
+    facts = observation.facts if observation else {}
+    if observation is not None and not vars(cluster)["is_fresh"]:
         return _stale_summary(facts)
     return HealthSummaryView(
-        state=seen.status if seen else ClusterState.UNKNOWN.value,
+        state=observation.status if observation else ClusterState.UNKNOWN.value,
         what=translate_stored(facts.get("what")) or translate(say("Not checked yet.")),
         why=translate_stored(facts.get("why")),
         do=translate_stored(facts.get("do")),
@@ -152,12 +152,12 @@ def get_health_summary(
     )
 
 
-def _note(kept: Mapping[str, Any]) -> NoteView:
+def _note(note: Mapping[str, Any]) -> NoteView:
     return NoteView(
-        code=kept["code"],
-        what=translate_stored(kept["what"]),
-        do=translate_stored(kept["do"]),
-        commands=tuple(kept["commands"]),
+        code=note["code"],
+        what=translate_stored(note["what"]),
+        do=translate_stored(note["do"]),
+        commands=tuple(note["commands"]),
     )
 
 

@@ -46,25 +46,25 @@ class UploadStaging:
         self.folder = root / _STAGING_FOLDER
 
     @contextmanager
-    def receive(self, room: int) -> Iterator["IncomingSnapshot"]:
-        """A new one; all of them together may have `room`.
+    def receive(self, max_bytes: int) -> Iterator["IncomingSnapshot"]:
+        """A new one; all of them together may have `max_bytes`.
 
         Who takes it in gives its folder another name. What has none in the end goes.
         """
         self.clean_up()
-        home = self.folder / f"{secrets.token_hex(8)}{_PART}"
+        folder = self.folder / f"{secrets.token_hex(8)}{_PART}"
         with translate_os_errors(self.folder):
             self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             with self._lock_staging():
-                mine = _open_locked(home.with_suffix(_LOCK), "xb")
-            home.mkdir(mode=0o700)
-            arrival = IncomingSnapshot(home / _NAME, room)
+                upload_lock = _open_locked(folder.with_suffix(_LOCK), "xb")
+            folder.mkdir(mode=0o700)
+            upload = IncomingSnapshot(folder / _NAME, max_bytes)
         try:
-            with closing(arrival):
-                yield arrival
+            with closing(upload):
+                yield upload
         finally:
-            _remove(home)
-            mine.close()
+            _remove(folder)
+            upload_lock.close()
 
     def clean_up(self) -> None:
         """Remove what a killed process has left."""
@@ -80,30 +80,30 @@ class UploadStaging:
         return _open_locked(self.folder / "alone", "ab")
 
 
-def _open_locked(path: Path, mode: str, how: int = 0) -> BinaryIO:
+def _open_locked(path: Path, mode: str, flags: int = 0) -> BinaryIO:
     """A file that is locked until it is closed."""
     file = cast(BinaryIO, path.open(mode))
     try:
-        fcntl.flock(file, fcntl.LOCK_EX | how)
+        fcntl.flock(file, fcntl.LOCK_EX | flags)
     except OSError:
         file.close()
         raise
     return file
 
 
-def _remove(home: Path) -> None:
-    shutil.rmtree(home, ignore_errors=True)
-    home.with_suffix(_LOCK).unlink(missing_ok=True)
+def _remove(folder: Path) -> None:
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.with_suffix(_LOCK).unlink(missing_ok=True)
 
 
 class IncomingSnapshot:
     """One file while it comes. SpecError when it is no snapshot, or has no room."""
 
-    def __init__(self, path: Path, room: int) -> None:
+    def __init__(self, path: Path, max_bytes: int) -> None:
         self.path = path
         self.is_member_database = False
         self.sha256 = ""
-        self._max_bytes = room
+        self._max_bytes = max_bytes
         self._start()
 
     def _start(self) -> None:
@@ -151,9 +151,9 @@ class IncomingSnapshot:
             self._file.flush()
             self.sha256 = self._checksum.file_sha256
             if not self._checksum.is_valid:
-                wrong = diagnose_bad_checksum(self.path)
-                if wrong.code != MEMBER_DATABASE or MEMBER_DATABASE not in accept:
-                    raise wrong
+                error = diagnose_bad_checksum(self.path)
+                if error.code != MEMBER_DATABASE or MEMBER_DATABASE not in accept:
+                    raise error
                 self._convert_member_database()
             os.fsync(self._file.fileno())
         self._check_space()
@@ -165,8 +165,8 @@ class IncomingSnapshot:
             archive.seek(0)
             self.path.unlink()
             self._start()
-            for piece in unpacker.database(archive):
-                self.write(piece)
+            for chunk in unpacker.database(archive):
+                self.write(chunk)
 
     def _convert_member_database(self) -> None:
         """Make it a snapshot: drop the preallocated space, and append the checksum."""
@@ -183,27 +183,27 @@ class IncomingSnapshot:
         self.is_member_database = True
 
     def _validate_header(self) -> None:
-        if wrong := diagnose_header(self._head):
-            raise wrong
+        if error := diagnose_header(self._head):
+            raise error
 
     def _check_space(self) -> None:
         """With all others that come at the same time."""
-        there = 0
+        total_size = 0
         for path in self.path.parent.parent.glob(f"*{_PART}/{_NAME}"):
             with suppress(FileNotFoundError):
-                there += path.stat().st_size
-        if there > self._max_bytes:
+                total_size += path.stat().st_size
+        if total_size > self._max_bytes:
             raise _too_large_error(self._max_bytes)
         self.expect(0)
 
 
-def _too_large_error(room: int) -> SpecError:
-    room = max(room, 0)
+def _too_large_error(max_bytes: int) -> SpecError:
+    max_bytes = max(max_bytes, 0)
     text = say(
         "Retained snapshots leave only {room} {unit}, and this file needs more. Delete "
         "snapshots, or raise ETCDPANEL_SNAPSHOTS_GB.",
-        room=format_in_unit(room, room),
-        unit=get_unit_name(room),
+        room=format_in_unit(max_bytes, max_bytes),
+        unit=get_unit_name(max_bytes),
     )
     return upload_error("snapshots_full", text)
 

@@ -12,13 +12,13 @@ class Checksum:
         self._body = hashlib.sha256()
         self._last = b""
 
-    def update(self, piece: bytes) -> None:
-        if len(piece) < TRAILER_BYTES:
-            piece = self._last + piece
+    def update(self, chunk: bytes) -> None:
+        if len(chunk) < TRAILER_BYTES:
+            chunk = self._last + chunk
         else:
             self._body.update(self._last)
-        self._body.update(memoryview(piece)[:-TRAILER_BYTES])  # without a copy of it
-        self._last = piece[-TRAILER_BYTES:]
+        self._body.update(memoryview(chunk)[:-TRAILER_BYTES])  # without a copy of it
+        self._last = chunk[-TRAILER_BYTES:]
 
     @property
     def is_valid(self) -> bool:
@@ -28,6 +28,6 @@ class Checksum:
     @property
     def file_sha256(self) -> str:
         """That of the whole file."""
-        whole = self._body.copy()
-        whole.update(self._last)
-        return whole.hexdigest()
+        digest = self._body.copy()
+        digest.update(self._last)
+        return digest.hexdigest()

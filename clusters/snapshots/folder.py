@@ -63,42 +63,47 @@ class SnapshotFolder:
 
     def save(
         self,
-        taken: Manifest,
-        pieces: Iterable[bytes],
+        manifest: Manifest,
+        chunks: Iterable[bytes],
         guard: Callable[[], None],
-        complete: Callable[[Manifest], Manifest] = lambda taken: taken,
+        complete: Callable[[Manifest], Manifest] = lambda manifest: manifest,
     ) -> Manifest:
         """Write what comes, check it, and only then give it its name.
 
         `guard` raises when somebody else has taken over meanwhile. `complete` adds to
         the manifest what was not known before the copy; it raises if that is missing.
         """
-        data, card = self.data(taken.key), self._path(taken.key, _MANIFEST_SUFFIX)
-        data_part, card_part = _part_path(data), _part_path(card)
+        data, manifest_path = (
+            self.data(manifest.key),
+            self._path(manifest.key, _MANIFEST_SUFFIX),
+        )
+        data_part, manifest_part = _part_path(data), _part_path(manifest_path)
         with translate_os_errors(data.parent):
             data.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             try:
-                size, digest = _write_data(data_part, pieces)
-                taken = complete(replace(taken, size=size, sha256=digest))
-                _write_manifest(card_part, taken)
+                size, digest = _write_data(data_part, chunks)
+                manifest = complete(replace(manifest, size=size, sha256=digest))
+                _write_manifest(manifest_part, manifest)
                 guard()
                 data_part.rename(data)
-                card_part.rename(card)
+                manifest_part.rename(manifest_path)
             finally:
                 data_part.unlink(missing_ok=True)
-                card_part.unlink(missing_ok=True)
+                manifest_part.unlink(missing_ok=True)
             sync_folder(data.parent)
-        return taken
+        return manifest
 
-    def store_upload(self, taken: Manifest, checked: Path) -> None:
+    def store_upload(self, manifest: Manifest, upload: Path) -> None:
         """Keep the only snapshot of a new cluster: a file that was checked, alone in a
         folder on the same disk, which gets its name once all is in it."""
-        home, folder = checked.parent, self.data(taken.key).parent
+        staging, folder = upload.parent, self.data(manifest.key).parent
         with translate_os_errors(folder):
-            checked.rename(home / self.data(taken.key).name)
-            _write_manifest(home / self._path(taken.key, _MANIFEST_SUFFIX).name, taken)
-            sync_folder(home)
-            home.rename(folder)
+            upload.rename(staging / self.data(manifest.key).name)
+            _write_manifest(
+                staging / self._path(manifest.key, _MANIFEST_SUFFIX).name, manifest
+            )
+            sync_folder(staging)
+            staging.rename(folder)
             sync_folder(self._root)
 
     def protections(self, key: str) -> set[str]:
@@ -111,12 +116,12 @@ class SnapshotFolder:
         found = self.manifest(key)
         if found is None or replace(found, **changes) == found:
             return
-        card = self._path(key, _MANIFEST_SUFFIX)
+        manifest_path = self._path(key, _MANIFEST_SUFFIX)
         # Not a `.part`: cleanup would rename that while it is half written.
-        part = card.with_name(f".{card.name}.new")
+        part = manifest_path.with_name(f".{manifest_path.name}.new")
         with translate_os_errors(self._root):
             _write_manifest(part, replace(found, **changes))
-            part.rename(card)
+            part.rename(manifest_path)
 
     def remove(self, key: str) -> None:
         """Done already is done. Without its manifest it counts no more."""
@@ -128,22 +133,22 @@ class SnapshotFolder:
 
     def discard_partial(self, key: str) -> None:
         """Drop what a killed worker has begun of one."""
-        for whole in (self.data(key), self._path(key, _MANIFEST_SUFFIX)):
-            _part_path(whole).unlink(missing_ok=True)
+        for final_path in (self.data(key), self._path(key, _MANIFEST_SUFFIX)):
+            _part_path(final_path).unlink(missing_ok=True)
 
     def clean_up(self, key: str) -> None:
         """Finish or drop what a killed worker left of a snapshot that nobody writes.
 
         The data file is renamed only after the manifest is complete.
         """
-        data, card = (
-            self._root / f"{key}{ending}" for ending in (_DATA_SUFFIX, _MANIFEST_SUFFIX)
+        data, manifest_path = (
+            self._root / f"{key}{suffix}" for suffix in (_DATA_SUFFIX, _MANIFEST_SUFFIX)
         )
         with translate_os_errors(self._root), suppress(FileNotFoundError):
             _part_path(data).unlink(missing_ok=True)
-            if data.exists() and not card.exists():
-                _part_path(card).rename(card)
-            _part_path(card).unlink()
+            if data.exists() and not manifest_path.exists():
+                _part_path(manifest_path).rename(manifest_path)
+            _part_path(manifest_path).unlink()
 
     def unfinished(self) -> frozenset[str]:
         """The keys of snapshots that have a partial file."""
@@ -155,18 +160,18 @@ class SnapshotFolder:
 
     def _folders(self) -> Iterator[Path]:
         with suppress(FileNotFoundError):
-            there = (
+            folders = (
                 path
                 for path in self._root.iterdir()
                 if path.is_dir() and path.name != "lost+found"
             )
             # Files that are being uploaded have a folder of their own (arriving.py).
-            yield from (path for path in there if not path.name.startswith("."))
+            yield from (path for path in folders if not path.name.startswith("."))
 
-    def _path(self, key: str, ending: str) -> Path:
+    def _path(self, key: str, suffix: str) -> Path:
         if KEY.fullmatch(key) is None:
             raise ValueError(f"not the key of a snapshot: {key!r}")
-        return self._root / f"{key}{ending}"
+        return self._root / f"{key}{suffix}"
 
 
 def _part_path(path: Path) -> Path:
@@ -185,17 +190,17 @@ def _iter_complete_keys(folder: Path) -> Iterator[str]:
             yield key
 
 
-def _write_data(path: Path, pieces: Iterable[bytes]) -> tuple[int, str]:
+def _write_data(path: Path, chunks: Iterable[bytes]) -> tuple[int, str]:
     """The size and the SHA-256 of the whole file; Unavailable when it is not whole."""
-    checksum, size, begun = Checksum(), 0, 0
+    checksum, size, flushed = Checksum(), 0, 0
     with path.open("xb") as file:
-        for piece in pieces:
-            file.write(piece)
-            size += len(piece)
-            checksum.update(piece)
-            if size - begun >= _WRITEBACK_BYTES:
-                start_writeback(file.fileno(), begun, size)
-                begun = size
+        for chunk in chunks:
+            file.write(chunk)
+            size += len(chunk)
+            checksum.update(chunk)
+            if size - flushed >= _WRITEBACK_BYTES:
+                start_writeback(file.fileno(), flushed, size)
+                flushed = size
         file.flush()
         os.fsync(file.fileno())
     if not checksum.is_valid:

@@ -16,34 +16,34 @@ class LiveKeyCounter:
     times as much. Of keys in several `parts`, only those of one are counted.
     """
 
-    def __init__(self, most: int, part: int = 0, parts: int = 1) -> None:
-        slots = 1 << max(2 * most // parts, 256).bit_length()
+    def __init__(self, max_keys: int, part: int = 0, parts: int = 1) -> None:
+        slots = 1 << max(2 * max_keys // parts, 256).bit_length()
         self._mask = min(slots, MAX_SLOTS) - 1
         self._memory = mmap.mmap(-1, 8 * (self._mask + 1))
         self._slots = memoryview(self._memory).cast("Q")
         self._part, self._parts = part, parts
         self.count = 0
 
-    def record(self, key: bytes, *, lives: bool) -> None:
-        known = _hash_key(key)
-        if self._parts > 1 and known % self._parts != self._part:
+    def record(self, key: bytes, *, is_live: bool) -> None:
+        fingerprint = _hash_key(key)
+        if self._parts > 1 and fingerprint % self._parts != self._part:
             return
-        known = known << 2 & 0xFFFFFFFFFFFFFFFF | _OCCUPIED
+        fingerprint = fingerprint << 2 & 0xFFFFFFFFFFFFFFFF | _OCCUPIED
         slots, mask = self._slots, self._mask
-        place = known >> 24 & mask
-        while (found := slots[place]) and found & ~_LIVE != known:
-            place = place + 1 & mask
-        self.count += lives - (found & _LIVE)
-        slots[place] = known | lives
+        index = fingerprint >> 24 & mask
+        while (found := slots[index]) and found & ~_LIVE != fingerprint:
+            index = index + 1 & mask
+        self.count += is_live - (found & _LIVE)
+        slots[index] = fingerprint | is_live
 
     def close(self) -> None:
         self._slots.release()
         self._memory.close()
 
 
-def count_passes(most: int) -> int:
+def count_passes(max_keys: int) -> int:
     """How many readings it takes, so that no table is ever more than half full."""
-    return max(1, -(-2 * most // MAX_SLOTS))
+    return max(1, -(-2 * max_keys // MAX_SLOTS))
 
 
 def _hash_key(key: bytes) -> int:

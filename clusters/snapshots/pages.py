@@ -66,9 +66,9 @@ def read_meta(data: bytes | mmap.mmap, start: int = 0) -> Meta | None:
     magic, version, size, _, root, _, _, pages, transaction, checksum = (
         _META.unpack_from(data, at)
     )
-    told = data[at : at + _META.size - 8]
-    is_sound = (magic, version) == (_MAGIC, _VERSION) and size in _PAGE_SIZES
-    if not is_sound or _fnv(told) != checksum:
+    content = data[at : at + _META.size - 8]
+    is_valid = (magic, version) == (_MAGIC, _VERSION) and size in _PAGE_SIZES
+    if not is_valid or _fnv(content) != checksum:
         return None
     return Meta(page_size=size, root=root, pages=pages, transaction=transaction)
 
@@ -80,10 +80,10 @@ def newest_meta(data: bytes | mmap.mmap) -> Meta | None:
     return max(found, key=lambda meta: meta.transaction, default=None)
 
 
-def _fnv(told: bytes) -> int:
+def _fnv(content: bytes) -> int:
     """FNV-1a, of 64 bits."""
     checksum = 0xCBF29CE484222325
-    for byte in told:
+    for byte in content:
         checksum = (checksum ^ byte) * 0x100000001B3 & 0xFFFFFFFFFFFFFFFF
     return checksum
 
@@ -139,8 +139,8 @@ class Database:
             yield key, value, end
 
     def _leaves(self, root: int) -> Iterator[Leaf]:
-        left = self._meta.size
-        held = left - _MAX_RESIDENT_BYTES
+        remaining = self._meta.size
+        release_at = remaining - _MAX_RESIDENT_BYTES
         levels = [iter((root,))]
         while levels:
             start = next(levels[-1], None)
@@ -148,11 +148,11 @@ class Database:
                 levels.pop()
                 continue
             kind, count, end = self._read_header(start)
-            left -= end - start
-            if left < 0 or len(levels) > _MAX_DEPTH:
+            remaining -= end - start
+            if remaining < 0 or len(levels) > _MAX_DEPTH:
                 raise DamagedDatabaseError
-            if left < held:  # what was read counts as memory of this process
-                held = left - _MAX_RESIDENT_BYTES
+            if remaining < release_at:  # what was read counts as memory of this process
+                release_at = remaining - _MAX_RESIDENT_BYTES
                 self.data.madvise(mmap.MADV_DONTNEED)
             if kind == _IS_LEAF:
                 yield Leaf(start, end, count)
@@ -165,8 +165,8 @@ class Database:
         """The kind of a page, how many entries it has, and where it ends."""
         if start + _PAGE_HEADER.size > self._end:
             raise DamagedDatabaseError
-        _, kind, count, more = _PAGE_HEADER.unpack_from(self.data, start)
-        end = start + self._meta.page_size * (more + 1)
+        _, kind, count, overflow = _PAGE_HEADER.unpack_from(self.data, start)
+        end = start + self._meta.page_size * (overflow + 1)
         return kind, count, min(end, self._end)
 
     def _children(self, start: int, end: int, count: int) -> Iterator[int]:

@@ -44,14 +44,14 @@ def translate_store_errors() -> Iterator[None]:
         ) from error
 
 
-def _match_address_error(words: str) -> BackendError | None:
-    if _WRONG_REGION.search(words):
+def _match_address_error(message: str) -> BackendError | None:
+    if _WRONG_REGION.search(message):
         return BackendError(
             say("The bucket is in another region."),
             code="region_wrong",
             advice=say("Remove this destination and add it with the bucket's region."),
         )
-    if _NOT_S3.search(words):
+    if _NOT_S3.search(message):
         return BackendError(
             say("The server does not answer like an S3 server."),
             code="endpoint_wrong",
@@ -60,46 +60,48 @@ def _match_address_error(words: str) -> BackendError | None:
     return None
 
 
-def _translate_message(words: str) -> BackendError:
-    status = _STATUS.search(words)
-    code = _CODE.search(words)
-    number = status[1] if status else ""
-    if number in _FORBIDDEN or "Permission denied" in words:
-        return _access_denied_error(code[1] if code else number)
-    if number == _NOT_FOUND and "NoSuchUpload" not in words:
+def _translate_message(message: str) -> BackendError:
+    status = _STATUS.search(message)
+    code = _CODE.search(message)
+    status_code = status[1] if status else ""
+    if status_code in _FORBIDDEN or "Permission denied" in message:
+        return _access_denied_error(code[1] if code else status_code)
+    if status_code == _NOT_FOUND and "NoSuchUpload" not in message:
         return BackendError(
             say("There is no such bucket."),
             code="bucket_missing",
             advice=say("Create it, or correct the address."),
         )
-    if number == _FULL or _NO_SPACE in words:
+    if status_code == _FULL or _NO_SPACE in message:
         text = say("There is no space left.")
         return Unavailable(text, code="place_full")
-    if number:
-        what = f"{number} {code[1] if code else ''}".strip()
-        text = say("The server answered with an error: {what}.", what=what)
-        lacks = number == "501" or (number == "400" and _UNKNOWN_HEADER.search(words))
-        return Unavailable(text, code=UNSUPPORTED if lacks else "place_failed")
+    if status_code:
+        detail = f"{status_code} {code[1] if code else ''}".strip()
+        text = say("The server answered with an error: {what}.", what=detail)
+        is_unsupported = status_code == "501" or (
+            status_code == "400" and _UNKNOWN_HEADER.search(message)
+        )
+        return Unavailable(text, code=UNSUPPORTED if is_unsupported else "place_failed")
     text = say(
-        "The server does not answer: {why}", why=quote(_extract_cause(words), 200)
+        "The server does not answer: {why}", why=quote(_extract_cause(message), 200)
     )
     return Unavailable(text, code="place_silent")
 
 
-def _access_denied_error(what: str) -> BackendError:
-    of_bucket = say("Check the key and its permissions.")
-    of_folder = say("Give the panel's user write permission for this folder.")
-    why: Text | str = quote(what, 60) if what else ""
+def _access_denied_error(detail: str) -> BackendError:
+    bucket_advice = say("Check the key and its permissions.")
+    folder_advice = say("Give the panel's user write permission for this folder.")
+    reason: Text | str = quote(detail, 60) if detail else ""
     return BackendError(
-        say("Access was refused ({why}).", why=why or "permission denied"),
+        say("Access was refused ({why}).", why=reason or "permission denied"),
         code="place_refused",
-        advice=of_bucket if what else of_folder,
+        advice=bucket_advice if detail else folder_advice,
     )
 
 
-def _extract_cause(words: str) -> str:
-    if found := _CERTIFICATE.search(words):
+def _extract_cause(message: str) -> str:
+    if found := _CERTIFICATE.search(message):
         return f"invalid certificate ({found[1]})"
-    if inner := _INNERMOST.findall(words):
+    if inner := _INNERMOST.findall(message):
         return str(inner[-1])
-    return _DEBUG_SUFFIX.sub("", words).rpartition(" - ")[2].strip()
+    return _DEBUG_SUFFIX.sub("", message).rpartition(" - ")[2].strip()

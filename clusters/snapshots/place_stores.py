@@ -28,7 +28,7 @@ _RETRIES = 2
 
 
 def open_bucket_store(
-    where: DestinationAddress,
+    location: DestinationAddress,
     secrets: DestinationSecrets,
     *,
     checksums: bool,
@@ -42,17 +42,17 @@ def open_bucket_store(
         "expires_at": None,
     }
     options: Any = {
-        "allow_http": where.server.startswith("http://"),
+        "allow_http": location.server.startswith("http://"),
         "connect_timeout": timedelta(seconds=30 if for_uploads else 5),
         "read_timeout": UPLOAD_TIMEOUT if for_uploads else READ_TIMEOUT,
         "timeout": timedelta(days=1),
     }
-    if where.ca:
-        options["root_certificate"] = where.ca
+    if location.ca:
+        options["root_certificate"] = location.ca
     config: Any = {
-        "endpoint": where.server,
-        "region": where.home_region,
-        "virtual_hosted_style_request": where.virtual_host,
+        "endpoint": location.server,
+        "region": location.home_region,
+        "virtual_hosted_style_request": location.virtual_host,
         "disable_bulk_delete": True,  # not every server has it
     }
     if checksums:  # buckets with Object Lock require them
@@ -66,8 +66,8 @@ def open_bucket_store(
         }
     with translate_store_errors(), _without_aws_variables():
         return S3Store(
-            where.bucket,
-            prefix=where.prefix or None,
+            location.bucket,
+            prefix=location.prefix or None,
             config=config,
             client_options=options,
             retry_config=retries,
@@ -85,17 +85,22 @@ def _without_aws_variables() -> Iterator[None]:
         os.environ.update(hidden)
 
 
-def open_folder_store(where: DestinationAddress) -> LocalStore:
-    if not Path(where.address).is_dir():
+def open_folder_store(location: DestinationAddress) -> LocalStore:
+    if not Path(location.address).is_dir():
         raise BackendError(
-            say("{path} is not a folder on the panel's machine.", path=where.address),
+            say(
+                "{path} is not a folder on the panel's machine.", path=location.address
+            ),
             code="folder_missing",
             advice=say("Create it, or mount its disk."),
         )
-    with translate_os_errors(Path(where.address)), TemporaryFile(dir=where.address):
+    with (
+        translate_os_errors(Path(location.address)),
+        TemporaryFile(dir=location.address),
+    ):
         pass  # the client retries forever where no file can be created
     with translate_store_errors():
-        return LocalStore(where.address)
+        return LocalStore(location.address)
 
 
 def list_folder_files(root: Path) -> dict[str, datetime]:

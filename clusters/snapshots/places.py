@@ -67,27 +67,27 @@ class SnapshotDestination:
 
     def __init__(
         self,
-        where: DestinationAddress,
+        location: DestinationAddress,
         secrets: DestinationSecrets,
         *,
         checksums: bool = True,
     ) -> None:
-        self._location = where
+        self._location = location
         self._identity = secrets.identity
         self._store: S3Store | LocalStore
         self._uploads: S3Store | LocalStore
-        if where.is_bucket:
-            client = partial(open_bucket_store, where, secrets, checksums=checksums)
+        if location.is_bucket:
+            client = partial(open_bucket_store, location, secrets, checksums=checksums)
             self._store = client(for_uploads=False)
             self._uploads = client(for_uploads=True)
         else:
-            self._store = self._uploads = open_folder_store(where)
+            self._store = self._uploads = open_folder_store(location)
 
     def shares_disk_with(self, path: Path) -> bool:
         """Whether it is a folder on the file system that has, or will have, `path`."""
         if self._location.is_bucket:
             return False
-        existing = next(one for one in (path, *path.parents) if one.exists())
+        existing = next(entry for entry in (path, *path.parents) if entry.exists())
         return existing.stat().st_dev == Path(self._location.address).stat().st_dev
 
     def initialize(self, passphrase: str, *, is_known: bool) -> str:
@@ -96,8 +96,8 @@ class SnapshotDestination:
         One that `is_known` must be there already: an empty folder may be one whose disk
         is not mounted. One that was encrypted never goes on unencrypted.
         """
-        mark = self._read_small(_MARKER_FILE)
-        if mark is None and (is_known or self._identity):
+        marker = self._read_small(_MARKER_FILE)
+        if marker is None and (is_known or self._identity):
             raise BackendError(
                 say(
                     "The destination is empty, although the panel has written to it "
@@ -108,19 +108,19 @@ class SnapshotDestination:
                     "Mount its disk, or remove the destination and add it again."
                 ),
             )
-        if mark is None:
+        if marker is None:
             self._list_files()  # a wrong address fails here, before anything is written
             if passphrase:
                 self._create(_KEY_FILE, lock_identity(new_identity(), passphrase))
-            mark = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
-            self._create(_MARKER_FILE, mark)
-            mark = (
-                self._read_small(_MARKER_FILE) or mark
+            marker = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
+            self._create(_MARKER_FILE, marker)
+            marker = (
+                self._read_small(_MARKER_FILE) or marker
             )  # somebody else may have been first
-        is_sealed = _is_encrypted(mark)
-        if is_sealed and not self._identity:
+        is_encrypted = _is_encrypted(marker)
+        if is_encrypted and not self._identity:
             self._identity = self._unlock_identity(passphrase)
-        if (passphrase or self._identity) and not is_sealed:
+        if (passphrase or self._identity) and not is_encrypted:
             raise BackendError(
                 say("The copies at this destination are not encrypted."),
                 code="place_open",
@@ -129,7 +129,7 @@ class SnapshotDestination:
                     "folder."
                 ),
             )
-        return self._identity if is_sealed else ""
+        return self._identity if is_encrypted else ""
 
     def keys(self) -> frozenset[str]:
         """FOLDER/NAME of each snapshot that is whole there."""
@@ -138,28 +138,41 @@ class SnapshotDestination:
     def manifest_times(self) -> dict[str, datetime]:
         """The same, each with the time when its manifest was last written."""
         names = self._list_files()
-        data, card = self._suffix(_DATA_SUFFIX), self._suffix(_MANIFEST_SUFFIX)
-        keys = (name.removesuffix(card) for name in names if name.endswith(card))
+        data_suffix, manifest_suffix = (
+            self._suffix(_DATA_SUFFIX),
+            self._suffix(_MANIFEST_SUFFIX),
+        )
+        keys = (
+            name.removesuffix(manifest_suffix)
+            for name in names
+            if name.endswith(manifest_suffix)
+        )
         return {
-            k: names[f"{k}{card}"]
+            k: names[f"{k}{manifest_suffix}"]
             for k in keys
-            if KEY.fullmatch(k) and f"{k}{data}" in names
+            if KEY.fullmatch(k) and f"{k}{data_suffix}" in names
         }
 
     def clean_up(self) -> None:
         """Remove what a killed panel has left without a manifest a day ago."""
-        old = datetime.now(UTC) - _ABANDONED_AFTER
+        cutoff = datetime.now(UTC) - _ABANDONED_AFTER
         found = self._list_files()
-        data, card = self._suffix(_DATA_SUFFIX), self._suffix(_MANIFEST_SUFFIX)
+        data_suffix, manifest_suffix = (
+            self._suffix(_DATA_SUFFIX),
+            self._suffix(_MANIFEST_SUFFIX),
+        )
         for name, modified in found.items():
             file = _OWN_FILE.fullmatch(name)
-            if file is None or modified >= old:
+            if file is None or modified >= cutoff:
                 continue
             if file["unfinished"] and not self._location.is_bucket:
                 path = Path(self._location.address, name)
                 with translate_os_errors(path):
                     path.unlink(missing_ok=True)
-            elif file["ending"] == data and f"{file['key']}{card}" not in found:
+            elif (
+                file["ending"] == data_suffix
+                and f"{file['key']}{manifest_suffix}" not in found
+            ):
                 self.remove(file["key"])
 
     def manifest(self, key: str) -> Manifest | None:
@@ -176,20 +189,22 @@ class SnapshotDestination:
             )
         return None
 
-    def save(self, taken: Manifest, pieces: Iterable[bytes], panel: str = "") -> None:
-        """Copy one there. If `pieces` fails, nothing of it is left."""
-        name = f"{taken.key}{self._suffix(_DATA_SUFFIX)}"
+    def save(
+        self, manifest: Manifest, chunks: Iterable[bytes], panel: str = ""
+    ) -> None:
+        """Copy one there. If `chunks` fails, nothing of it is left."""
+        name = f"{manifest.key}{self._suffix(_DATA_SUFFIX)}"
         with translate_store_errors():
             obstore.put(
                 self._uploads,
                 name,
-                iter(self._encrypt_if_enabled(pieces)),
+                iter(self._encrypt_if_enabled(chunks)),
                 use_multipart=True,
-                chunk_size=max(_MIN_PART_BYTES, taken.size // _MAX_PARTS),
+                chunk_size=max(_MIN_PART_BYTES, manifest.size // _MAX_PARTS),
                 max_concurrency=2,
             )
         self._sync(name)
-        self._write_manifest(taken.key, {**taken.as_json(), "copied_by": panel})
+        self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
 
     def pin(self, key: str, *, pinned: bool) -> None:
         """Record a pin in the manifest, where other panels see it."""
@@ -211,12 +226,12 @@ class SnapshotDestination:
 
     def remove(self, key: str) -> None:
         """Done already is done. Without its manifest it counts no more."""
-        for ending in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
+        for suffix in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
             with (
                 translate_store_errors(),
                 suppress(refusals.NotFoundError, FileNotFoundError),
             ):
-                obstore.delete(self._store, f"{key}{self._suffix(ending)}")
+                obstore.delete(self._store, f"{key}{self._suffix(suffix)}")
 
     def _list_files(self) -> dict[str, datetime]:
         """File names with their modification times."""
@@ -224,7 +239,11 @@ class SnapshotDestination:
             return list_folder_files(Path(self._location.address))
         with translate_store_errors():
             pages = obstore.list(self._store)
-            return {one["path"]: one["last_modified"] for page in pages for one in page}
+            return {
+                entry["path"]: entry["last_modified"]
+                for page in pages
+                for entry in page
+            }
 
     def _read_manifest(self, key: str) -> dict[str, Any]:
         """The JSON of a manifest; empty if it is missing or damaged."""
@@ -232,24 +251,24 @@ class SnapshotDestination:
         if found is None:
             return {}
         with suppress(ValueError, BackendError):
-            clear = (
+            plaintext = (
                 b"".join(decrypt_stream([found], self._identity))
                 if self._identity
                 else found
             )
-            content = json.loads(clear)
+            content = json.loads(plaintext)
             return content if isinstance(content, dict) else {}
         return {}
 
     def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
-        card = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
-        self._write_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", b"".join(card))
+        chunks = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
+        self._write_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", b"".join(chunks))
 
-    def _encrypt_if_enabled(self, pieces: Iterable[bytes]) -> Iterable[bytes]:
-        return encrypt_stream(pieces, self._identity) if self._identity else pieces
+    def _encrypt_if_enabled(self, chunks: Iterable[bytes]) -> Iterable[bytes]:
+        return encrypt_stream(chunks, self._identity) if self._identity else chunks
 
-    def _suffix(self, ending: str) -> str:
-        return f"{ending}{_ENCRYPTED_SUFFIX}" if self._identity else ending
+    def _suffix(self, suffix: str) -> str:
+        return f"{suffix}{_ENCRYPTED_SUFFIX}" if self._identity else suffix
 
     def _unlock_identity(self, passphrase: str) -> str:
         if not passphrase:
@@ -312,11 +331,11 @@ class SnapshotDestination:
             sync_folder(path.parent)
 
 
-def _is_encrypted(mark: bytes) -> bool:
+def _is_encrypted(marker: bytes) -> bool:
     try:
-        said = json.loads(mark)
-        if said["format"] == 1:
-            return bool(said["encrypted"])
+        content = json.loads(marker)
+        if content["format"] == 1:
+            return bool(content["encrypted"])
     except (ValueError, KeyError, TypeError):
         pass
     text = say(
@@ -325,6 +344,6 @@ def _is_encrypted(mark: bytes) -> bool:
     raise BackendError(text, code="place_unknown")
 
 
-def _with_translated_errors(pieces: Iterable[bytes]) -> Generator[bytes]:
+def _with_translated_errors(chunks: Iterable[bytes]) -> Generator[bytes]:
     with translate_store_errors():
-        yield from pieces
+        yield from chunks

@@ -64,7 +64,7 @@ def _contents(database: Database) -> SnapshotContents:
     meta = _read_bucket(database, buckets, b"meta")
     cluster = _read_bucket(database, buckets, b"cluster")
     members = _read_bucket(database, buckets, b"members")
-    login = _read_bucket(database, buckets, b"auth")
+    auth = _read_bucket(database, buckets, b"auth")
     compacted = _read_int(meta, b"finishedCompactRev")
     last, keys = _scan_history(database, buckets[b"key"])
     return SnapshotContents(
@@ -76,7 +76,7 @@ def _contents(database: Database) -> SnapshotContents:
             cluster.get(b"clusterVersion"), meta.get(b"storageVersion")
         ),
         members=tuple(filter(None, map(_member_name, members.values()))),
-        authentication=login.get(b"authEnabled") == b"\x01",
+        authentication=auth.get(b"authEnabled") == b"\x01",
         raft_term=_read_int(meta, b"term"),
     )
 
@@ -91,9 +91,9 @@ def _read_int(entries: _Entries, name: bytes) -> int:
     return int.from_bytes(entries.get(name, b"")[:8])
 
 
-def _first_version(*written: bytes | None) -> str:
+def _first_version(*candidates: bytes | None) -> str:
     """The first that is one."""
-    texts = (text.decode("ascii", "replace") for text in written if text)
+    texts = (text.decode("ascii", "replace") for text in candidates if text)
     return next((text for text in texts if _RELEASE.fullmatch(text)), "")
 
 
@@ -108,48 +108,48 @@ def _member_name(member: bytes) -> str:
 
 def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
     """The last revision of all, and how many keys there are at it."""
-    most = 0
+    revisions = 0
     for leaf in database.leaves(bucket):
-        most += leaf.count
+        revisions += leaf.count
         if leaf.count * _MIN_ENTRY_BYTES > leaf.end - leaf.start:
             raise DamagedDatabaseError
-    if most > _MAX_REVISIONS:
+    if revisions > _MAX_REVISIONS:
         raise DamagedDatabaseError
-    last, count, parts = 0, 0, count_passes(most)
+    last, count, parts = 0, 0, count_passes(revisions)
     for part in range(parts):
-        with closing(LiveKeyCounter(most, part, parts)) as live:
-            last = _record_revisions(database, bucket, live)
-            count += live.count
+        with closing(LiveKeyCounter(revisions, part, parts)) as counter:
+            last = _record_revisions(database, bucket, counter)
+            count += counter.count
     return last, count
 
 
-def _record_revisions(database: Database, bucket: int, live: LiveKeyCounter) -> int:
+def _record_revisions(database: Database, bucket: int, counter: LiveKeyCounter) -> int:
     """The last revision. They must rise: no page leads back to where one was."""
-    data, before = database.data, b""
+    data, previous = database.data, b""
     for leaf in database.leaves(bucket):
         for revision, value, end in database.entries(leaf):
-            is_known = (
+            is_valid = (
                 len(revision) in {_REVISION_BYTES, _TOMBSTONE_BYTES}
-                and revision > before
+                and revision > previous
             )
-            if not is_known:
+            if not is_valid:
                 raise DamagedDatabaseError
-            before = revision
+            previous = revision
             if value == end:  # written by --bump-revision: a revision without a key
                 continue
             key, key_end = _read_length_prefixed(data, value + 1)
             if data[value] != _KEY_FIELD or key_end > end:
                 raise DamagedDatabaseError
-            live.record(data[key:key_end], lives=len(revision) == _REVISION_BYTES)
-    return int.from_bytes(before[:8])
+            counter.record(data[key:key_end], is_live=len(revision) == _REVISION_BYTES)
+    return int.from_bytes(previous[:8])
 
 
 def _read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:
     """Where a text begins and ends whose size stands before it, in sevens of bits."""
     size = 0
-    for place, byte in enumerate(data[at : at + 5]):
-        size |= (byte & _LOW_SEVEN_BITS) << 7 * place
+    for index, byte in enumerate(data[at : at + 5]):
+        size |= (byte & _LOW_SEVEN_BITS) << 7 * index
         if byte <= _LOW_SEVEN_BITS:
-            begins = at + place + 1
-            return begins, begins + size
+            start = at + index + 1
+            return start, start + size
     raise DamagedDatabaseError

@@ -54,20 +54,20 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
         ) from error
 
 
-def encrypt_stream(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
+def encrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """The same for whoever has the identity; it keeps no more than a piece."""
     recipient = x25519.Identity.from_str(identity).to_public()
     return _pipe_through(
-        pieces, lambda source, sink: pyrage.encrypt_io(source, sink, [recipient])
+        chunks, lambda source, sink: pyrage.encrypt_io(source, sink, [recipient])
     )
 
 
-def decrypt_stream(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
+def decrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """What was sealed; BackendError when it is not whole."""
     key = x25519.Identity.from_str(identity)
     try:
         yield from _pipe_through(
-            pieces, lambda source, sink: pyrage.decrypt_io(source, sink, [key])
+            chunks, lambda source, sink: pyrage.decrypt_io(source, sink, [key])
         )
     except (pyrage.DecryptError, OSError) as error:
         raise BackendError(
@@ -80,38 +80,38 @@ def decrypt_stream(pieces: Iterable[bytes], identity: str) -> Generator[bytes]:
 
 
 def _pipe_through(
-    pieces: Iterable[bytes], change: Callable[[BinaryIO, BinaryIO], None]
+    chunks: Iterable[bytes], transform: Callable[[BinaryIO, BinaryIO], None]
 ) -> Generator[bytes]:
-    """`change` reads and writes files, so it works beside who takes what comes out."""
-    failed: list[Exception] = []
-    source = _ChunkReader(pieces)
-    out, into = os.pipe()
+    """`transform` reads and writes files, so it works beside who takes what comes out."""
+    errors: list[Exception] = []
+    source = _ChunkReader(chunks)
+    read_fd, write_fd = os.pipe()
 
     def run() -> None:
         try:
-            with os.fdopen(into, "wb") as sink:
-                change(BufferedReader(source, _CHUNK_SIZE), sink)
+            with os.fdopen(write_fd, "wb") as sink:
+                transform(BufferedReader(source, _CHUNK_SIZE), sink)
         except Exception as error:  # noqa: BLE001 (raised by who takes)
-            failed.append(source.error or error)
+            errors.append(source.error or error)
 
     worker = threading.Thread(target=run, name="seal", daemon=True)
     worker.start()
     try:
-        while piece := os.read(out, _CHUNK_SIZE):
-            yield piece
+        while chunk := os.read(read_fd, _CHUNK_SIZE):
+            yield chunk
         worker.join()
-        if failed:  # what came so far is not the whole
-            raise failed[0]
+        if errors:  # what came so far is not the whole
+            raise errors[0]
     finally:
-        os.close(out)  # whoever still writes there gives up
+        os.close(read_fd)  # whoever still writes there gives up
         worker.join()
 
 
 class _ChunkReader(RawIOBase):
     """Pieces as a file that is read."""
 
-    def __init__(self, pieces: Iterable[bytes]) -> None:
-        self._chunks = iter(pieces)
+    def __init__(self, chunks: Iterable[bytes]) -> None:
+        self._chunks = iter(chunks)
         self._pending = memoryview(b"")
         self.error: Exception | None = None  # as it was, before others wrap it
 

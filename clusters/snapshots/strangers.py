@@ -32,39 +32,41 @@ def upload_error(code: str, text: Text) -> SpecError:
     return SpecError([Problem(field=FIELD, code=code, text=text)])
 
 
-def detect_archive_format(first: bytes) -> str:
+def detect_archive_format(head: bytes) -> str:
     """The compression or archive format of a file that begins so; empty for none."""
-    if first.startswith(_TAR_MAGIC, _TAR_MAGIC_OFFSET):
+    if head.startswith(_TAR_MAGIC, _TAR_MAGIC_OFFSET):
         return "tar"
-    signs = (_SUPPORTED_SIGNATURES | _UNSUPPORTED_SIGNATURES).items()
-    return next((name for sign, name in signs if first.startswith(sign)), "")
+    signatures = (_SUPPORTED_SIGNATURES | _UNSUPPORTED_SIGNATURES).items()
+    return next(
+        (name for signature, name in signatures if head.startswith(signature)), ""
+    )
 
 
-def unsupported_format_error(packing: str | Text) -> SpecError:
+def unsupported_format_error(archive_format: str | Text) -> SpecError:
     text = say(
         "The file is packed ({how}). Unpack it, and upload the snapshot in it.",
-        how=packing,
+        how=archive_format,
     )
     return upload_error("file_packed", text)
 
 
-def diagnose_header(first: bytes) -> SpecError | None:
+def diagnose_header(head: bytes) -> SpecError | None:
     """Why nothing that begins like this is a snapshot; None when it may be one."""
-    if not first:
+    if not head:
         return upload_error("file_empty", say("The file is empty."))
-    if packing := detect_archive_format(first):
+    if archive_format := detect_archive_format(head):
         return (
-            unsupported_format_error(packing)
-            if packing in _UNSUPPORTED_SIGNATURES.values()
+            unsupported_format_error(archive_format)
+            if archive_format in _UNSUPPORTED_SIGNATURES.values()
             else None
         )
-    if first.lstrip()[:1] == b"{":
+    if head.lstrip()[:1] == b"{":
         text = say(
             "This file is a snapshot manifest and contains no data. Upload the .db "
             "file next to it."
         )
         return upload_error("file_describes", text)
-    if len(first) >= HEAD_BYTES and read_meta(first):
+    if len(head) >= HEAD_BYTES and read_meta(head):
         return None
     text = say(
         "This is not an etcd snapshot. Create one with: etcdctl snapshot save FILE"
@@ -76,12 +78,12 @@ def diagnose_bad_checksum(path: Path) -> SpecError:
     """Why the checksum at the end of a file is not that of what is before it."""
     with path.open("rb") as file, map_file(file) as data:
         meta, size = newest_meta(data), len(data)
-    whole = meta.size + TRAILER_BYTES if meta else 0
-    if meta is None or size < meta.size or meta.size < size < whole:
+    expected_size = meta.size + TRAILER_BYTES if meta else 0
+    if meta is None or size < meta.size or meta.size < size < expected_size:
         text = say(
             "The file is truncated: it has {there} of {whole} bytes. Copy it again.",
             there=f"{size:,}",
-            whole=f"{whole:,}",
+            whole=f"{expected_size:,}",
         )
         return upload_error("snapshot_cut", text)
     if size % meta.page_size == 0:

@@ -83,14 +83,14 @@ class _Stream(io.RawIOBase):
 
     def read(self, size: int = -1) -> bytes:
         size = _CHUNK_SIZE if size < 0 else size
-        piece, self._unread = self._unread[:size], self._unread[size:]
-        piece += self._source.read(size - len(piece))
-        self._count(len(piece))
+        chunk, self._unread = self._unread[:size], self._unread[size:]
+        chunk += self._source.read(size - len(chunk))
+        self._count(len(chunk))
         if self.header_budget is not None:
-            self.header_budget -= len(piece)
+            self.header_budget -= len(chunk)
             if self.header_budget < 0:
                 raise tarfile.ReadError("header too large")
-        return piece
+        return chunk
 
     def chunks(self) -> Iterator[bytes]:
         return iter(self.read, b"")
@@ -157,16 +157,16 @@ class Unpacker:
         if layer > MAX_LAYERS:
             raise _over_limit_error()
         stream = _Stream(source, partial(self._count_bytes, layer))
-        packing = detect_archive_format(stream.head)
-        if packing == "tar":
+        archive_format = detect_archive_format(stream.head)
+        if archive_format == "tar":
             yield from self._tar(stream, layer + 1)
-        elif packing == "zip" and layer == 0:
+        elif archive_format == "zip" and layer == 0:
             yield from self._zip(source, layer + 1)
             return
-        elif packing == "zip":
+        elif archive_format == "zip":
             yield from self._nested_zip(stream, layer + 1)
-        elif packing in _DECOMPRESSORS:
-            with _DECOMPRESSORS[packing](stream) as inner:
+        elif archive_format in _DECOMPRESSORS:
+            with _DECOMPRESSORS[archive_format](stream) as inner:
                 yield from self._search(inner, name, layer + 1)
         elif read_meta(stream.head) and not _TEMPORARY.search(name):
             self._record_database(name)
@@ -190,10 +190,10 @@ class Unpacker:
 
     def _nested_zip(self, stream: _Stream, layer: int) -> Iterator[bytes]:
         with tempfile.TemporaryFile(dir=self._scratch) as copy:
-            for piece in stream.chunks():
+            for chunk in stream.chunks():
                 self._check_disk()
                 with translate_os_errors(self._scratch):
-                    copy.write(piece)
+                    copy.write(chunk)
             yield from self._zip(copy, layer)
 
     def _zip(self, file: IO[bytes], layer: int) -> Iterator[bytes]:

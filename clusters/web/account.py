@@ -34,16 +34,16 @@ def new_token(request: HttpRequest) -> HttpResponse:
     form = TokenForm(request.POST)
     if not form.is_valid():
         return _render_account(request, form, status=INVALID)
-    answers = form.cleaned_data
+    cleaned = form.cleaned_data
     try:
         plain = actions.new_api_token(
-            get_actor(request), answers["name"], days=answers["days"]
+            get_actor(request), cleaned["name"], days=cleaned["days"]
         )
     except SpecError as error:
         form.add_spec_error(error)
         return _render_account(request, form, status=INVALID)
     return _render_account(
-        request, TokenForm(), fresh={"name": answers["name"], "token": plain}
+        request, TokenForm(), fresh={"name": cleaned["name"], "token": plain}
     )
 
 
@@ -51,15 +51,15 @@ def new_token(request: HttpRequest) -> HttpResponse:
 @handle_panel_errors
 def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
     """Say what stops working, then revoke the token."""
-    by = get_actor(request)
+    actor = get_actor(request)
     if request.method != "POST":
         return render(
-            request, "account/revoke.html", {"token": api_token(by.user, key)}
+            request, "account/revoke.html", {"token": api_token(actor.user, key)}
         )
-    token = actions.revoke_api_token(by, key)
-    said = _("Revoked the token {name}.")
-    messages.success(request, said.replace("{name}", token.name))
-    if token.user != by.user:
+    token = actions.revoke_api_token(actor, key)
+    message = _("Revoked the token {name}.")
+    messages.success(request, message.replace("{name}", token.name))
+    if token.user != actor.user:
         return redirect("user", user_id=token.user.pk)
     return redirect("account")
 
@@ -79,10 +79,10 @@ def _render_account(
     fresh: dict[str, str] | None = None,
     status: int = 200,
 ) -> HttpResponse:
-    role, sentence = ROLES[role_of(request.user)]
+    role, description = ROLES[role_of(request.user)]
     context = {
         "role": role,
-        "role_sentence": sentence,
+        "role_sentence": description,
         "tokens": api_tokens(request.user.pk),
         "form": form,
         "fresh": fresh,

@@ -51,7 +51,7 @@ class UserForm(ActionForm):
     )
     role = forms.ChoiceField(
         label=_("Role"),
-        choices=[(role, words) for role, (words, _sentence) in ROLES.items()],
+        choices=[(role, label) for role, (label, _sentence) in ROLES.items()],
         initial=UserRole.OPERATOR,
     )
     is_active = forms.BooleanField(label=_("Active"), required=False, initial=True)
@@ -60,8 +60,8 @@ class UserForm(ActionForm):
     def roles(self) -> list[dict[str, Any]]:
         chosen = self["role"].value()
         return [
-            {"value": role, "word": word, "text": text, "is_chosen": role == chosen}
-            for role, (word, text) in ROLES.items()
+            {"value": role, "word": label, "text": text, "is_chosen": role == chosen}
+            for role, (label, text) in ROLES.items()
         ]
 
 

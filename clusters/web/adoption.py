@@ -15,8 +15,8 @@ from clusters.web.parameters import text_param
 @handle_panel_errors
 def adopt_members(request: HttpRequest, name: str) -> HttpResponse:
     """Update the definition by the differences that the page showed."""
-    shown = text_param(request.POST, "fingerprint")
-    actions.adopt_members(get_actor(request), name, fingerprint=shown)
+    fingerprint = text_param(request.POST, "fingerprint")
+    actions.adopt_members(get_actor(request), name, fingerprint=fingerprint)
     messages.success(
         request, _("The configuration of %s now matches its members.") % name
     )

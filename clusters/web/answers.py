@@ -37,15 +37,15 @@ def handle_panel_errors(view: View[Params]) -> View[Params]:
     """Answer a PanelError with a page that says what, why and what to do."""
 
     @wraps(view)
-    def answering(
-        request: HttpRequest, /, *given: Params.args, **named: Params.kwargs
+    def wrapper(
+        request: HttpRequest, /, *args: Params.args, **kwargs: Params.kwargs
     ) -> HttpResponse:
         try:
-            return view(request, *given, **named)
+            return view(request, *args, **kwargs)
         except PanelError as error:
             return render_error(request, error)
 
-    return answering
+    return wrapper
 
 
 def render_error(request: HttpRequest, error: PanelError) -> HttpResponse:

@@ -69,19 +69,19 @@ def action_page(
     request: HttpRequest, name: str, action: ClusterAction, member: str = ""
 ) -> HttpResponse:
     """Show the plan of an action, or submit the action when it is confirmed."""
-    sent = request.POST if request.method == "POST" else request.GET
-    values = {each.name: _value(sent, each) for each in action.arguments}
+    data = request.POST if request.method == "POST" else request.GET
+    values = {each.name: _value(data, each) for each in action.arguments}
     if values.get("size") == 0 and request.method != "POST":
         now = queries.cluster_row(name).size
         values["size"] = next((each for each in SIZES if each > now), SIZES[-2])
     call = ActionCall(action=action, cluster=name, member=member, values=values)
-    is_preview = request.method != "POST" or sent.get("intent") == "plan"
+    is_preview = request.method != "POST" or data.get("intent") == "plan"
     if not is_preview:
         call.authorize(get_actor(request))
     options = None
     if action.edits_settings:
         current = queries.cluster_options(name), queries.container_settings(name)
-        options = OptionsForm(sent, *current)
+        options = OptionsForm(data, *current)
         call = replace(
             call, options=options.changes, container=options.container_changes
         )
@@ -90,20 +90,20 @@ def action_page(
     return _submit(request, call, options)
 
 
-def _value(sent: QueryDict, argument: Argument) -> Any:
+def _value(data: QueryDict, argument: Argument) -> Any:
     """Return the JSON value of a form field. The action validates it."""
     match argument.kind:
         case FieldKind.FLAG:
-            return (sent.get(argument.dest) == "on") != argument.is_negated
+            return (data.get(argument.dest) == "on") != argument.is_negated
         case FieldKind.NUMBER:
-            return parse_number(sent.get(argument.dest, "")) or argument.default
+            return parse_number(data.get(argument.dest, "")) or argument.default
         case FieldKind.TEXTS:
             texts = (
-                clean_text(each, _MAX_INPUT) for each in sent.getlist(argument.dest)
+                clean_text(each, _MAX_INPUT) for each in data.getlist(argument.dest)
             )
             return tuple(filter(None, texts))
         case _:
-            return text_param(sent, argument.dest, _MAX_INPUT) or argument.default
+            return text_param(data, argument.dest, _MAX_INPUT) or argument.default
 
 
 def _submit(
@@ -129,7 +129,7 @@ def _submit(
 
 
 def _unattached_problems(
-    found: ActionPlan, options: OptionsForm
+    preview: ActionPlan, options: OptionsForm
 ) -> tuple[Problem, ...]:
     """Attach errors to their option fields, and return the warnings and the rest.
 
@@ -137,9 +137,9 @@ def _unattached_problems(
     """
     if not options.is_asked:
         return ()
-    options.add_problems(p for p in found.problems if not p.can_accept)
+    options.add_problems(p for p in preview.problems if not p.can_accept)
     return tuple(
-        p for p in found.problems if p.can_accept or p.field not in options.fields
+        p for p in preview.problems if p.can_accept or p.field not in options.fields
     )
 
 

@@ -68,7 +68,7 @@ def cluster_list(request: HttpRequest) -> HttpResponse:
 
 
 def _columns(sort: str) -> Iterator[Column]:
-    for key, title, is_turned in _COLUMNS:
-        first, second = (f"-{key}", key) if is_turned else (key, f"-{key}")
+    for key, title, descending_first in _COLUMNS:
+        first, second = (f"-{key}", key) if descending_first else (key, f"-{key}")
         order = {key: "ascending", f"-{key}": "descending"}.get(sort, "") if key else ""
         yield Column(title, (second if sort == first else first) if key else "", order)

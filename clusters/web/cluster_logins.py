@@ -35,8 +35,8 @@ def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
         )
     except SpecError as error:
         return _render_form(request, name, error)
-    said = _("The panel now connects to {name} as {user}.")
-    messages.success(request, said.replace("{name}", name).replace("{user}", user))
+    message = _("The panel now connects to {name} as {user}.")
+    messages.success(request, message.replace("{name}", name).replace("{user}", user))
     return redirect("cluster_security", name=name)
 
 
@@ -44,21 +44,21 @@ def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
 @handle_panel_errors
 def remove_credentials(request: HttpRequest, name: str) -> HttpResponse:
     actions.forget_login(get_actor(request), name)
-    said = _("The etcd credentials for {name} were removed.")
-    messages.success(request, said.replace("{name}", name))
+    message = _("The etcd credentials for {name} were removed.")
+    messages.success(request, message.replace("{name}", name))
     return redirect("cluster_security", name=name)
 
 
 def _render_form(
     request: HttpRequest, name: str, error: SpecError | None = None
 ) -> HttpResponse:
-    known = queries.cluster_credentials(name)
+    current = queries.cluster_credentials(name)
     problems = error.problems if error else ()
     context: dict[str, Any] = {
         "name": name,
-        "login": known,
+        "login": current,
         # Not `user`: that is who reads the page.
-        "etcd_user": request.POST.get("user") or known.user or _DEFAULT_USER,
+        "etcd_user": request.POST.get("user") or current.user or _DEFAULT_USER,
         "accepted": request.POST.getlist("accept"),
         "notes": {p.field: translate(p.text) for p in problems if not p.can_accept},
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],

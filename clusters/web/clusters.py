@@ -32,15 +32,15 @@ from clusters.web.parameters import parse_number, return_url, text_param
 @handle_panel_errors
 def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
     """Let the panel repair by itself, or only watch."""
-    wanted = request.POST.get("hands_off") == "on"
+    paused = request.POST.get("hands_off") == "on"
     generation = parse_number(request.POST.get("generation", "")) or None
     actions.set_repair_paused(
-        get_actor(request), name, hands_off=wanted, generation=generation
+        get_actor(request), name, hands_off=paused, generation=generation
     )
-    said = _("Automatic repair of {name} is paused.")
-    if not wanted:
-        said = _("Automatic repair of {name} is on again.")
-    messages.success(request, said.replace("{name}", name))
+    message = _("Automatic repair of {name} is paused.")
+    if not paused:
+        message = _("Automatic repair of {name} is on again.")
+    messages.success(request, message.replace("{name}", name))
     return _back_to_tab(request, name)
 
 
@@ -52,14 +52,14 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
     generation = parse_number(request.POST.get("generation", "")) or None
     changes = {"replace_after": minutes}
     actions.change_cluster(get_actor(request), name, changes, generation)
-    said = _("Lost members of {name} are not replaced automatically.")
+    message = _("Lost members of {name} are not replaced automatically.")
     if minutes is not None:
-        said = ngettext(
+        message = ngettext(
             "Lost members of {name} are replaced after {count} minute.",
             "Lost members of {name} are replaced after {count} minutes.",
             minutes,
         ).replace("{count}", str(minutes))
-    messages.success(request, said.replace("{name}", name))
+    messages.success(request, message.replace("{name}", name))
     return _back_to_tab(request, name)
 
 
@@ -72,14 +72,14 @@ def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
     actions.change_cluster(
         get_actor(request), name, {"free_space_days": days}, generation
     )
-    said = _("{name} is not compacted and defragmented on a schedule.")
+    message = _("{name} is not compacted and defragmented on a schedule.")
     if days is not None:
-        said = ngettext(
+        message = ngettext(
             "{name} is compacted and defragmented every day.",
             "{name} is compacted and defragmented every {count} days.",
             days,
         ).replace("{count}", str(days))
-    messages.success(request, said.replace("{name}", name))
+    messages.success(request, message.replace("{name}", name))
     return _back_to_tab(request, name)
 
 
@@ -87,13 +87,15 @@ def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
 @handle_panel_errors
 def accept_id(request: HttpRequest, name: str) -> HttpResponse:
     """Take the ID and the data of all members for the cluster's own."""
-    shown = text_param(request.POST, "cluster_id")
-    accepted = actions.accept_cluster_id(get_actor(request), name, cluster_id=shown)
-    said = _(
+    cluster_id = text_param(request.POST, "cluster_id")
+    accepted = actions.accept_cluster_id(
+        get_actor(request), name, cluster_id=cluster_id
+    )
+    message = _(
         "The ID {id} of {name} is accepted with its data; the panel checks it again."
     )
     messages.success(
-        request, said.replace("{id}", accepted.etcd_id).replace("{name}", name)
+        request, message.replace("{id}", accepted.etcd_id).replace("{name}", name)
     )
     return redirect("cluster", name=name)
 
@@ -111,15 +113,15 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
         return _render_confirmation(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
     form.is_valid()
-    said = form.cleaned_data
+    cleaned = form.cleaned_data
     try:
-        _reject_recreated(name, said.get("cluster", ""))
+        _reject_recreated(name, cleaned.get("cluster", ""))
         operation = actions.delete_cluster(
-            get_actor(request, key=said.get("key", "")),
+            get_actor(request, key=cleaned.get("key", "")),
             name,
-            confirm=said.get("confirm", ""),
-            generation=said.get("generation"),
-            snapshot=said.get("snapshot", False),
+            confirm=cleaned.get("confirm", ""),
+            generation=cleaned.get("generation"),
+            snapshot=cleaned.get("snapshot", False),
         )
     except SpecError as error:
         form.add_error("confirm", str(error_context(error)["what"]))
@@ -127,7 +129,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     except (ConflictError, IdempotencyError) as error:
         if error.code not in {"stale_form", "snapshot_during_create"}:
             return render_error(request, error)
-        fresh = DeleteForm(initial={"key": uuid4(), "snapshot": said["snapshot"]})
+        fresh = DeleteForm(initial={"key": uuid4(), "snapshot": cleaned["snapshot"]})
         return _render_confirmation(
             request,
             name,
@@ -167,6 +169,11 @@ def _render_confirmation(
     removal = queries.preview_removal(name)
     form.initial["generation"] = removal.generation
     form.initial["cluster"] = queries.cluster_uuid(name)
-    kept = queries.snapshot_total(cluster_uuid=form.initial["cluster"])
-    context = {"removal": removal, "form": form, "conflict": conflict, "kept": kept}
+    snapshot_total = queries.snapshot_total(cluster_uuid=form.initial["cluster"])
+    context = {
+        "removal": removal,
+        "form": form,
+        "conflict": conflict,
+        "kept": snapshot_total,
+    }
     return render(request, "clusters/delete.html", context, status=status)

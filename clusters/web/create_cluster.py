@@ -95,12 +95,12 @@ def _check_without_script(request: HttpRequest) -> HttpResponse:
 def _start_check(request: HttpRequest, proposal: Proposal) -> CheckView | None:
     if proposal.plan is None:
         return None
-    begun = actions.start_check(
+    started = actions.start_check(
         get_actor(request),
         proposal.plan.spec,
         ports_may_move=proposal.plan.ports_may_move,
     )
-    return queries.check_view(begun.pk)
+    return queries.check_view(started.pk)
 
 
 def _handle_create_store(request: HttpRequest) -> HttpResponse:
@@ -109,8 +109,8 @@ def _handle_create_store(request: HttpRequest) -> HttpResponse:
     try:
         return _create_store(request, proposal)
     except SpecError as error:
-        said = [translate(problem.text) for problem in error.problems]
-        proposal.form.add_error("discovery.store", said)
+        errors = [translate(problem.text) for problem in error.problems]
+        proposal.form.add_error("discovery.store", errors)
         return _render_form(request, proposal, status=INVALID)
     except ConflictError as error:
         return _render_form(
@@ -120,20 +120,22 @@ def _handle_create_store(request: HttpRequest) -> HttpResponse:
 
 def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect:
     """A store for the chosen mode; the answers so far come back in the link."""
-    wanted = StoreRequest(
+    store_request = StoreRequest(
         name=free_store_name(),
         protocol=proposal.meeting.card.protocol,
         host=next(iter(proposal.chosen), ""),
         network=text_param(request.POST, "network", 200),
     )
-    key = f"{text_param(request.POST, 'key')}-{wanted.protocol}"
+    key = f"{text_param(request.POST, 'key')}-{store_request.protocol}"
     try:
-        making = str(actions.create_managed_store(get_actor(request, key), wanted).pk)
+        operation_id = str(
+            actions.create_managed_store(get_actor(request, key), store_request).pk
+        )
     except IdempotencyError:  # pressed twice: the first one is being created
-        made = (store.operation for store in proposal.meeting.fitting)
-        making = next(filter(None, made), "")
-    answers = non_empty_values(request.POST, proposal.form.fields)
-    query = urlencode({**answers, "making": making}, doseq=True)
+        operations = (store.operation for store in proposal.meeting.fitting)
+        operation_id = next(filter(None, operations), "")
+    values = non_empty_values(request.POST, proposal.form.fields)
+    query = urlencode({**values, "making": operation_id}, doseq=True)
     return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
 
 
@@ -141,11 +143,13 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
     form = ClusterForm(request.POST)
     if not form.is_valid():
         return _render_form(request, evaluate_form(request.POST), status=INVALID)
-    wanted = form.to_request()
-    by = get_actor(request, text_param(request.POST, "key"))
+    cluster_request = form.to_request()
+    actor = get_actor(request, text_param(request.POST, "key"))
     try:
         operation = actions.create_cluster(
-            by, wanted, previewed=_previewed_fingerprint(request.POST, wanted)
+            actor,
+            cluster_request,
+            previewed=_previewed_fingerprint(request.POST, cluster_request),
         )
     except SpecError as error:
         return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
@@ -159,9 +163,9 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
     return redirect("operation", operation_id=operation.pk)
 
 
-def _previewed_fingerprint(data: QueryDict, wanted: ClusterRequest) -> str:
+def _previewed_fingerprint(data: QueryDict, cluster_request: ClusterRequest) -> str:
     """The plan that was shown for these answers; none when they were changed since."""
-    same = data.get("answers") == request_digest(wanted)
+    same = data.get("answers") == request_digest(cluster_request)
     return text_param(data, "previewed") if same else ""
 
 

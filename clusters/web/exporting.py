@@ -25,10 +25,10 @@ def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
 @handle_panel_errors
 def download(request: HttpRequest, name: str, form: str, file: str) -> HttpResponse:  # noqa: ARG001 (every view gets it)
     """One of the files."""
-    made = export_cluster(name, form)
-    text = dict(made.files).get(file)
+    exported = export_cluster(name, form)
+    text = dict(exported.files).get(file)
     if text is None:
         raise Http404
-    answer = HttpResponse(text, content_type=f"{made.media}; charset=utf-8")
-    answer["Content-Disposition"] = f'attachment; filename="{file}"'
-    return answer
+    response = HttpResponse(text, content_type=f"{exported.media}; charset=utf-8")
+    response["Content-Disposition"] = f'attachment; filename="{file}"'
+    return response

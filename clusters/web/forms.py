@@ -31,8 +31,8 @@ _INITIAL_VALUES = {
 class ClusterForm(BaseOptionsForm):
     """Everything one can say of a new cluster; most of it may stay empty."""
 
-    def __init__(self, *given: Any, **named: Any) -> None:
-        super().__init__(*given, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields.update(request_fields(CLUSTER_FIELDS))
         self.fields["size"].required = True
         self.fields["size"].error_messages["required"] = _("Choose a size.")
@@ -49,29 +49,29 @@ class ClusterForm(BaseOptionsForm):
 
     def to_request(self) -> ClusterRequest:
         """The request; what could not be read of it is as if it had been left empty."""
-        asked = defaultdict(str, self.cleaned_data)
-        answers = with_field_defaults(CLUSTER_FIELDS, asked)
+        cleaned = defaultdict(str, self.cleaned_data)
+        values = with_field_defaults(CLUSTER_FIELDS, cleaned)
         return ClusterRequest(
             **{
-                **answers,
-                "size": asked["size"] or 0,
-                "version": asked["other_version"] or asked["version"],
+                **values,
+                "size": cleaned["size"] or 0,
+                "version": cleaned["other_version"] or cleaned["version"],
             },
-            discovery=discovery_request(answers["bootstrap"], asked),
-            options=self._options(asked),
+            discovery=discovery_request(values["bootstrap"], cleaned),
+            options=self._options(cleaned),
         )
 
     @staticmethod
-    def _options(asked: Mapping[str, Any]) -> dict[str, str | int | bool]:
-        given = ((name, asked[f"options.{name}"]) for name in OPTIONS)
+    def _options(cleaned: Mapping[str, Any]) -> dict[str, str | int | bool]:
+        given = ((name, cleaned[f"options.{name}"]) for name in OPTIONS)
         return {name: value for name, value in given if value not in {None, ""}}
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Show each problem beside its field; what has no field stands at the top."""
-        unread = set(self.errors)
+        invalid = set(self.errors)
         for problem in problems:
             field = self.field_of(problem)
-            if field not in unread:
+            if field not in invalid:
                 self.add_error(field or None, translate(problem.text))
 
     def field_of(self, problem: Problem) -> str:
@@ -83,8 +83,14 @@ class ClusterForm(BaseOptionsForm):
     @property
     def static_note_fields(self) -> list[forms.BoundField]:
         """Fields whose notes stand alone, not within a part that is drawn anew."""
-        drawn = {"hosts", "accept", "bootstrap", "discovery.store", "discovery.dns"}
-        return [field for field in self if field.name not in drawn]
+        rerendered = {
+            "hosts",
+            "accept",
+            "bootstrap",
+            "discovery.store",
+            "discovery.dns",
+        }
+        return [field for field in self if field.name not in rerendered]
 
     @property
     def discovery_fields(self) -> dict[str, forms.BoundField]:

@@ -23,6 +23,6 @@ def host_list(request: HttpRequest) -> HttpResponse:
 def accept_engine(request: HttpRequest, name: str) -> HttpResponse:
     """Take the Docker engine that is there now for the host's own."""
     actions.accept_engine(get_actor(request), name)
-    said = _("The Docker engine of {name} is accepted; the panel checks it again.")
-    messages.success(request, said.replace("{name}", name))
+    message = _("The Docker engine of {name} is accepted; the panel checks it again.")
+    messages.success(request, message.replace("{name}", name))
     return redirect("hosts")

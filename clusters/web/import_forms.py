@@ -56,8 +56,8 @@ class ImportForm(forms.Form):
     )
     accept = MultipleValueField(required=False)
 
-    def __init__(self, *given: Any, **named: Any) -> None:
-        super().__init__(*given, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         for name, field in self.fields.items():
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
 
@@ -78,26 +78,26 @@ class ImportForm(forms.Form):
         """The fields of that part that were filled in."""
         return tuple(n for n in self.fields if self.is_setting(n) and self.data.get(n))
 
-    def read(self, around: ProvisioningEnvironment) -> ImportView:
-        asked = defaultdict(str, self.cleaned_data)
+    def read(self, environment: ProvisioningEnvironment) -> ImportView:
+        cleaned = defaultdict(str, self.cleaned_data)
         return read_import(
             self.data.get("compose", ""),
-            name=asked["name"],
-            version=asked["version"],
-            hosts=(asked["host"],) if asked["host"] else (),
-            discovery=asked["discovery"] or KEEP,
+            name=cleaned["name"],
+            version=cleaned["version"],
+            hosts=(cleaned["host"],) if cleaned["host"] else (),
+            discovery=cleaned["discovery"] or KEEP,
             env_file=self.data.get("env_file", ""),
-            service=asked["service"],
-            around=around,
+            service=cleaned["service"],
+            environment=environment,
         )
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Show each problem beside its field; all that is in the file stands there."""
         for problem in problems:
-            said = translate(problem.text)
+            message = translate(problem.text)
             field = self.field_of(problem)
-            if said not in self.errors.get(field, ()):
-                self.add_error(field, said)
+            if message not in self.errors.get(field, ()):
+                self.add_error(field, message)
 
     def field_of(self, problem: Problem) -> str:
         name = {"hosts": "host"}.get(problem.field, problem.field)

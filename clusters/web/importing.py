@@ -64,8 +64,10 @@ class ImportProposal(BaseProposal):
     def has_token(self) -> bool:
         """Whether there is a discovery token to keep or to renew."""
         view = self.view
-        asked = view is not None and bool(view.discovery_url or view.needs_renewal)
-        return asked or "discovery" in self.form.errors
+        has_discovery = view is not None and bool(
+            view.discovery_url or view.needs_renewal
+        )
+        return has_discovery or "discovery" in self.form.errors
 
     @property
     def settings(self) -> tuple[str, ...]:
@@ -124,24 +126,24 @@ def _with_upload(request: HttpRequest) -> QueryDict:
     """The answers; a file that came with them takes the place of its text."""
     data = request.POST.copy()
     for name, field in (("file", "compose"), ("env", "env_file")):
-        sent = request.FILES.get(name)
-        if isinstance(sent, UploadedFile) and sent.size:
-            data[field] = decode(sent.read(MAX_FILE_BYTES + 1))
+        upload = request.FILES.get(name)
+        if isinstance(upload, UploadedFile) and upload.size:
+            data[field] = decode(upload.read(MAX_FILE_BYTES + 1))
     return data
 
 
 def _evaluate(data: QueryDict) -> ImportProposal:
     form = ImportForm(data)
     form.is_valid()
-    around = queries.load_environment()
-    proposal = ImportProposal(form=form, hosts=around.hosts)
+    environment = queries.load_environment()
+    proposal = ImportProposal(form=form, hosts=environment.hosts)
     if not form.has_file:
         return proposal
-    view = proposal.view = form.read(around)
+    view = proposal.view = form.read(environment)
     form.add_problems(view.problems)
     if view.request is not None:
         accept = (*view.request.accept, *form.accepted)
-        proposal.evaluate(replace(view.request, accept=accept), around)
+        proposal.evaluate(replace(view.request, accept=accept), environment)
     return proposal
 
 
@@ -152,10 +154,10 @@ def _handle_create(request: HttpRequest, data: QueryDict) -> HttpResponse:
         return _render_form(request, proposal, status=INVALID)
     if proposal.lost_env_file:
         return _render_form(request, proposal, status=INVALID)
-    by = get_actor(request, text_param(request.POST, "key"))
+    actor = get_actor(request, text_param(request.POST, "key"))
     try:
         operation = actions.import_cluster(
-            by,
+            actor,
             proposal.view,
             accept=proposal.form.accepted,
             previewed=_previewed_fingerprint(data, proposal),
@@ -186,13 +188,13 @@ def _render_form(
 ) -> HttpResponse:
     fresh = str(uuid4())
     is_used = isinstance(conflict, IdempotencyError)
-    seen = request.POST.get("seen", "")
+    shown_plan = request.POST.get("seen", "")
     context = {
         "proposal": proposal,
         "key": fresh if is_used else request.POST.get("key") or fresh,
         "is_refused": status == INVALID,
         "conflict": error_context(conflict) if conflict else None,
-        "differences": plan_differences(seen, proposal.plan)
+        "differences": plan_differences(shown_plan, proposal.plan)
         if conflict and conflict.code == "plan_changed" and proposal.plan
         else (),
     }

@@ -70,9 +70,9 @@ def _dns_kind(request: ClusterRequest, chosen: Sequence[HostView]) -> str:
     return dns_kind(request, hosts).value
 
 
-def _store_operation(written: str) -> OperationProgress | None:
+def _store_operation(operation_id: str) -> OperationProgress | None:
     try:
-        return queries.operation_progress(UUID(written))
+        return queries.operation_progress(UUID(operation_id))
     except (ValueError, NotFoundError):
         return None
 

@@ -14,17 +14,17 @@ from clusters.forms import request_fields
 PREFIX = "discovery."
 
 
-def parse_mode(written: str) -> BootstrapMode:
+def parse_mode(value: str) -> BootstrapMode:
     """The mode that is chosen; static when it is none that there is."""
     known = {mode.value for mode in BootstrapMode}
-    return BootstrapMode(written) if written in known else BootstrapMode.STATIC
+    return BootstrapMode(value) if value in known else BootstrapMode.STATIC
 
 
-def discovery_request(mode: str, asked: Mapping[str, Any]) -> DiscoveryRequest:
+def discovery_request(mode: str, cleaned: Mapping[str, Any]) -> DiscoveryRequest:
     """What was said for this mode; what was typed for another one does not count."""
     named = FIELDS[parse_mode(mode)]
-    given: dict[str, Any] = {name: asked[f"{PREFIX}{name}"] for name in named}
-    return DiscoveryRequest(**{name: said for name, said in given.items() if said})
+    given: dict[str, Any] = {name: cleaned[f"{PREFIX}{name}"] for name in named}
+    return DiscoveryRequest(**{name: value for name, value in given.items() if value})
 
 
 def discovery_fields() -> dict[str, forms.Field]:

@@ -104,8 +104,10 @@ def roll_back_member(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 def retry(request: HttpRequest, operation_id: UUID) -> HttpResponse:
     """Ask for the same again, and show the new operation."""
     snapshot = request.POST.get("snapshot") != "off"
-    again = actions.retry_operation(get_actor(request), operation_id, snapshot=snapshot)
-    return redirect("operation", operation_id=again.pk)
+    retried = actions.retry_operation(
+        get_actor(request), operation_id, snapshot=snapshot
+    )
+    return redirect("operation", operation_id=retried.pk)
 
 
 @require_POST
@@ -131,7 +133,7 @@ def dismiss_all(request: HttpRequest) -> HttpResponse:
 def _read_log(operation_id: UUID, after: int = 0) -> list[EventLine]:
     """All lines after a number; the desk hands them out in pages."""
     lines: list[EventLine] = []
-    while some := queries.events_after(operation_id, after):
-        lines += some
-        after = some[-1].number
+    while batch := queries.events_after(operation_id, after):
+        lines += batch
+        after = batch[-1].number
     return lines

@@ -29,8 +29,8 @@ COMMON_OPTIONS = (
 class BaseOptionsForm(forms.Form):
     """A form with a field for each option; left empty, etcd decides."""
 
-    def __init__(self, *given: Any, **named: Any) -> None:
-        super().__init__(*given, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields.update(option_fields())
 
     def add_aria_attributes(self) -> None:
@@ -61,25 +61,28 @@ class OptionsForm(BaseOptionsForm):
 
     def __init__(
         self,
-        sent: Mapping[str, Any],
-        now: Mapping[str, Value],
+        submitted: Mapping[str, Any],
+        options: Mapping[str, Value],
         container: Mapping[str, Any],
     ) -> None:
-        self.is_asked = any(f"{PREFIX}{name}" in sent for name in OPTIONS)
-        written = {
-            f"{PREFIX}{name}": format_option(name, value) for name, value in now.items()
+        self.is_asked = any(f"{PREFIX}{name}" in submitted for name in OPTIONS)
+        initial = {
+            f"{PREFIX}{name}": format_option(name, value)
+            for name, value in options.items()
         }
-        written |= {
+        initial |= {
             name: format_field_value(value) for name, value in container.items()
         }
-        self.current = {f"{PREFIX}{name}": "" for name in OPTIONS} | written
-        super().__init__(_merge_edits(sent, self.current) if self.is_asked else written)
+        self.current = {f"{PREFIX}{name}": "" for name in OPTIONS} | initial
+        super().__init__(
+            _merge_edits(submitted, self.current) if self.is_asked else initial
+        )
         rows = {
             name: row for name, row in CONTAINER_FIELDS.items() if name in container
         }
         self.fields.update(request_fields(rows))
         self.add_aria_attributes()
-        self._now = now
+        self._now = options
         self._container = container
 
     @property
@@ -87,19 +90,19 @@ class OptionsForm(BaseOptionsForm):
         """What was typed that is not so yet; the rules of options judge it."""
         if not self.is_asked:
             return {}
-        said = {name: self._read(name) for name in OPTIONS}
-        return {n: value for n, value in said.items() if value != self._now.get(n)}
+        values = {name: self._read(name) for name in OPTIONS}
+        return {n: value for n, value in values.items() if value != self._now.get(n)}
 
     @property
     def container_changes(self) -> ContainerChanges:
         """The same of the members' containers. Labels that were taken out go."""
         if not self.is_asked or not self.is_valid():
             return {}
-        then = self.cleaned_data
+        cleaned = self.cleaned_data
         changes = {
-            name: then[name] or None
+            name: cleaned[name] or None
             for name, value in self._container.items()
-            if name in self.data and then[name] != value
+            if name in self.data and cleaned[name] != value
         }
         if labels := changes.get("labels"):
             changes["labels"] = dict.fromkeys(self._container["labels"]) | labels
@@ -110,14 +113,14 @@ class OptionsForm(BaseOptionsForm):
         return [self[name] for name in self._container if name != "labels"]
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
-        unread = set(self.errors)
+        invalid = set(self.errors)
         for problem in problems:
-            if problem.field in self.fields and problem.field not in unread:
+            if problem.field in self.fields and problem.field not in invalid:
                 self.add_error(problem.field, translate(problem.text))
 
     def _read(self, name: str) -> Value | None:
-        written = str(self.data.get(f"{PREFIX}{name}", "")).strip()
-        return option_value(name, written) if written else None
+        text = str(self.data.get(f"{PREFIX}{name}", "")).strip()
+        return option_value(name, text) if text else None
 
 
 def format_field_value(value: Any) -> str:
@@ -127,14 +130,16 @@ def format_field_value(value: Any) -> str:
     return str(value)
 
 
-def _merge_edits(sent: Mapping[str, Any], current: Mapping[str, str]) -> dict[str, str]:
+def _merge_edits(
+    submitted: Mapping[str, Any], current: Mapping[str, str]
+) -> dict[str, str]:
     """The submitted values, with current ones in fields that the user did not edit.
 
     Otherwise an open form would revert what somebody else has changed meanwhile.
     """
     values = dict(current)
-    for name in current.keys() & sent.keys():
-        initial = sent.get(f"initial-{name}")
-        if initial is None or initial.splitlines() != sent[name].splitlines():
-            values[name] = sent[name]
+    for name in current.keys() & submitted.keys():
+        initial = submitted.get(f"initial-{name}")
+        if initial is None or initial.splitlines() != submitted[name].splitlines():
+            values[name] = submitted[name]
     return values

@@ -10,8 +10,8 @@ from clusters.core.errors import NotFoundError
 from clusters.queries import operation_progress
 
 
-def parse_number(written: str) -> int:
-    return int(written[:9]) if written.isascii() and written.isdigit() else 0
+def parse_number(value: str) -> int:
+    return int(value[:9]) if value.isascii() and value.isdigit() else 0
 
 
 def text_param(values: QueryDict, name: str, limit: int = 60) -> str:
@@ -19,28 +19,28 @@ def text_param(values: QueryDict, name: str, limit: int = 60) -> str:
     return clean_text(values.get(name, ""), limit)
 
 
-def clean_text(written: str, limit: int) -> str:
-    return "".join(c for c in written[:limit] if c.isprintable()).strip()
+def clean_text(value: str, limit: int) -> str:
+    return "".join(c for c in value[:limit] if c.isprintable()).strip()
 
 
 def operation_cursor(request: HttpRequest) -> str:
     """The operation after which a page of the list begins, when there is such a one."""
-    written = request.GET.get("before", "")
+    value = request.GET.get("before", "")
     try:
-        operation_progress(UUID(written))
+        operation_progress(UUID(value))
     except (ValueError, NotFoundError):
         return ""
-    return written
+    return value
 
 
 def choice_param(values: QueryDict, name: str, known: Iterable[str]) -> str:
     """One of the words that are known, or none."""
-    written = values.get(name, "")
-    return written if written in set(known) else ""
+    value = values.get(name, "")
+    return value if value in set(known) else ""
 
 
-def return_url(request: HttpRequest, otherwise: str = "/") -> str:
+def return_url(request: HttpRequest, default: str = "/") -> str:
     """The page of this panel from which a form was sent."""
     page = request.POST.get("next", "")
-    is_ours = url_has_allowed_host_and_scheme(page, {request.get_host()})
-    return page.removesuffix("?") if is_ours else otherwise
+    is_local = url_has_allowed_host_and_scheme(page, {request.get_host()})
+    return page.removesuffix("?") if is_local else default

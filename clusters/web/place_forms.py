@@ -41,8 +41,8 @@ class DestinationForm(forms.Form):
         ),
     )
 
-    def __init__(self, *given: Any, **named: Any) -> None:
-        super().__init__(*given, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields.update(request_fields(DESTINATION_FIELDS))
         for name in SECRET_FIELDS:
             self.fields[name].strip = False  # type: ignore[attr-defined]  # a text
@@ -72,32 +72,35 @@ class DestinationForm(forms.Form):
             self.add_error("passphrase_again", _("The two passphrases differ."))
         address = self.cleaned_data.get("address", "")
         if not self.is_bucket and address and not address.startswith("/"):
-            words = _("A folder begins with /. For a bucket, choose “An S3 bucket”.")
-            self.add_error("address", words)
+            message = _("A folder begins with /. For a bucket, choose “An S3 bucket”.")
+            self.add_error("address", message)
 
     def to_request(self) -> DestinationRequest:
         """The request; what could not be read is as if it had been left empty."""
-        asked = defaultdict(str, self.cleaned_data)
-        said = {
-            name: asked[name] or row.default for name, row in DESTINATION_FIELDS.items()
+        cleaned = defaultdict(str, self.cleaned_data)
+        values = {
+            name: cleaned[name] or row.default
+            for name, row in DESTINATION_FIELDS.items()
         }
         if not self.is_bucket:
-            said |= {name: DESTINATION_FIELDS[name].default for name in _BUCKET_FIELDS}
-        return build_destination_request({**said, "name": asked["name"]})
+            values |= {
+                name: DESTINATION_FIELDS[name].default for name in _BUCKET_FIELDS
+            }
+        return build_destination_request({**values, "name": cleaned["name"]})
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Show each problem beside its field."""
-        unread = set(self.errors)
+        invalid = set(self.errors)
         for problem in problems:
-            if problem.field not in unread:
+            if problem.field not in invalid:
                 self.add_error(problem.field, translate(problem.text))
 
 
 class AccessKeyForm(forms.Form):
     """Another key for a bucket."""
 
-    def __init__(self, *given: Any, **named: Any) -> None:
-        super().__init__(*given, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         rows = {name: DESTINATION_FIELDS[name] for name in ("access_key", "secret_key")}
         self.fields.update(request_fields(rows))
 

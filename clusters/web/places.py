@@ -35,10 +35,11 @@ def destination_list(request: HttpRequest) -> HttpResponse:
         if is_partial_request(request)
         else "destinations/list.html"
     )
-    places = sorted(
-        queries.destination_list(), key=lambda place: place.usable is not False
+    destinations = sorted(
+        queries.destination_list(),
+        key=lambda destination: destination.usable is not False,
     )
-    return render(request, template, {"places": places})
+    return render(request, template, {"places": destinations})
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -55,15 +56,15 @@ def add(request: HttpRequest) -> HttpResponse:
         status: int = HTTPStatus.UNPROCESSABLE_ENTITY
         return render(request, "destinations/form.html", {"form": form}, status=status)
     try:
-        place = actions.add_destination(get_actor(request), form.to_request())
+        destination = actions.add_destination(get_actor(request), form.to_request())
     except SpecError as error:
         form.add_problems(error.problems)
         status = error_status(error)
         return render(request, "destinations/form.html", {"form": form}, status=status)
-    said = _("Added {name}. Checking the destination now.").replace(
-        "{name}", place.name
+    message = _("Added {name}. Checking the destination now.").replace(
+        "{name}", destination.name
     )
-    messages.success(request, said)
+    messages.success(request, message)
     return redirect("places")
 
 
@@ -109,8 +110,8 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
         return render(
             request, "destinations/remove.html", context, status=error_status(error)
         )
-    said = _("Removed {name} from the panel.").replace("{name}", name)
-    messages.success(request, said)
+    message = _("Removed {name} from the panel.").replace("{name}", name)
+    messages.success(request, message)
     return redirect("places")
 
 

@@ -87,10 +87,10 @@ class BaseProposal:
     check: CheckView | None = None
 
     def evaluate(
-        self, request: ClusterRequest, around: ProvisioningEnvironment
+        self, request: ClusterRequest, environment: ProvisioningEnvironment
     ) -> None:
         """Compare a request with all rules, and draw its plan when they hold."""
-        found = queries.evaluate_cluster(request, around)
+        found = queries.evaluate_cluster(request, environment)
         self.accepted = request.accept
         self.warnings = _field_warnings(self.form, found.warnings, request.accept)
         self.problems = frozenset(problem.code for problem in found.problems)
@@ -109,8 +109,8 @@ class BaseProposal:
     @property
     def needs_hosts(self) -> bool:
         """No host is usable yet, or one is still unchecked: the form asks again."""
-        looks = [host.usable for host in self.hosts]
-        return not any(looks) or None in looks
+        statuses = [host.usable for host in self.hosts]
+        return not any(statuses) or None in statuses
 
     @property
     def problem_fields(self) -> list[tuple[str, str]]:
@@ -203,9 +203,9 @@ def serialize_plan(plan: PlanPreview) -> str:
     )
 
 
-def plan_differences(seen: str, now: PlanPreview) -> tuple[Difference, ...]:
+def plan_differences(shown_plan: str, now: PlanPreview) -> tuple[Difference, ...]:
     """Compare what came back from the hidden field with what would be made now."""
-    old = _by_member(_parse_shown_plan(seen))
+    old = _by_member(_parse_shown_plan(shown_plan))
     new = _by_member(json.loads(serialize_plan(now)))
     return tuple(
         difference
@@ -225,9 +225,9 @@ def _member_differences(
             yield Difference(member, str(what), was, is_now)
 
 
-def _parse_shown_plan(seen: str) -> list[Any]:
+def _parse_shown_plan(shown_plan: str) -> list[Any]:
     try:
-        lines = json.loads(seen[:_MAX_SHOWN_PLAN_LENGTH])
+        lines = json.loads(shown_plan[:_MAX_SHOWN_PLAN_LENGTH])
     except ValueError:
         return []
     return lines if isinstance(lines, list) else []

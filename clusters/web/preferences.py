@@ -11,26 +11,26 @@ _YEAR = 365 * 24 * 3600
 
 
 def get_theme(request: HttpRequest) -> str:
-    asked = request.COOKIES.get(_COOKIE, "")
-    return asked if asked in THEMES else THEMES[0]
+    choice = request.COOKIES.get(_COOKIE, "")
+    return choice if choice in THEMES else THEMES[0]
 
 
 @login_not_required
 @require_POST
 def theme(request: HttpRequest) -> HttpResponse:
     """Remember light, dark, or as the system has it, in this browser."""
-    asked = request.POST.get("theme", "")
-    back = request.POST.get("next", "/")
-    if not url_has_allowed_host_and_scheme(back, {request.get_host()}):
-        back = "/"
-    answer = HttpResponseRedirect(back)
-    if asked in THEMES:
-        answer.set_cookie(
+    choice = request.POST.get("theme", "")
+    next_url = request.POST.get("next", "/")
+    if not url_has_allowed_host_and_scheme(next_url, {request.get_host()}):
+        next_url = "/"
+    response = HttpResponseRedirect(next_url)
+    if choice in THEMES:
+        response.set_cookie(
             _COOKIE,
-            asked,
+            choice,
             max_age=_YEAR,
             httponly=True,
             samesite="Lax",
             secure=request.is_secure(),
         )
-    return answer
+    return response

@@ -32,12 +32,12 @@ def form_data_from_operation(operation_id: str) -> QueryDict:
     """What was asked; nothing when there is no such create."""
     data = QueryDict(mutable=True)
     try:
-        wanted = Operation.objects.filter(
+        creates = Operation.objects.filter(
             pk=UUID(operation_id), kind=OperationKind.CREATE
         )
     except ValueError:
         return data
-    found = wanted.first()
+    found = creates.first()
     if found is not None and found.request:
         _fill_in(data, ClusterRequest.from_json(found.request))
     return data
@@ -52,8 +52,8 @@ def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
             data.setlist(name, list(value))
     for option, value in request.options.items():
         _set_value(data, f"options.{option}", value)
-    for name, answer in request.as_json()["discovery"].items():
-        _set_value(data, f"{PREFIX}{name}", _joined(answer))
+    for name, setting in request.as_json()["discovery"].items():
+        _set_value(data, f"{PREFIX}{name}", _joined(setting))
 
 
 def _field_value(kind: FieldKind, value: Any) -> Any:
@@ -96,8 +96,8 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
     if operation.code == WRITES_BLOCKED and operation.cluster_exists:
         return tuple(_space_links(operation.cluster))
     if operation.code == CANNOT_RAISE and operation.can_retry:
-        words = _("Continue without raising the revision…")
-        return (Link(words=words, address=keep_revision_url(operation)),)
+        label = _("Continue without raising the revision…")
+        return (Link(words=label, address=keep_revision_url(operation)),)
     if operation.kind != OperationKind.CREATE or not operation.can_retry:
         return ()
     return (*_store_links(operation), _edit_link(operation))
@@ -105,12 +105,15 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
 
 def _space_links(name: str) -> Iterator[Link]:
     """While the database is still full."""
-    act = cluster_page(name).next_act
-    if act is None or act.offer not in {ActionKind.FREE_SPACE, ActionKind.RAISE_QUOTA}:
+    action = cluster_page(name).next_act
+    if action is None or action.offer not in {
+        ActionKind.FREE_SPACE,
+        ActionKind.RAISE_QUOTA,
+    }:
         return
     options = reverse("cluster_options", args=[name])
-    if act.offer == ActionKind.RAISE_QUOTA:
-        options += f"?options.quota_backend_bytes={act.quota}"
+    if action.offer == ActionKind.RAISE_QUOTA:
+        options += f"?options.quota_backend_bytes={action.quota}"
     else:
         address = reverse("cluster_free_space", args=[name])
         yield Link(words=_("Compact and defragment…"), address=address)
@@ -127,10 +130,10 @@ def _edit_link(operation: OperationProgress) -> Link:
 
 def _store_form_values(request: Mapping[str, Any]) -> dict[str, str]:
     known = ("name", "version", "network", "volume", "image")
-    answers = {name: request.get(name, "") for name in known}
-    answers["protocol"] = request["serves"]
-    answers["host"] = next(iter(request.get("hosts", ())), "")
-    return {name: value for name, value in answers.items() if value}
+    values = {name: request.get(name, "") for name in known}
+    values["protocol"] = request["serves"]
+    values["host"] = next(iter(request.get("hosts", ())), "")
+    return {name: value for name, value in values.items() if value}
 
 
 def _store_links(operation: OperationProgress) -> Iterator[Link]:

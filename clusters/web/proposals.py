@@ -44,7 +44,7 @@ class Proposal(BaseProposal):
     @property
     def lost_version(self) -> str:
         """A version that was chosen and that is not offered for what is chosen now."""
-        known = {"", *(offer.version for offer in self.versions.fitting)}
+        known = {"", *(choice.version for choice in self.versions.fitting)}
         return self._lost("version", known)
 
     @property
@@ -53,8 +53,8 @@ class Proposal(BaseProposal):
         return self._lost("discovery.store", {"", *self.meeting.store_names})
 
     def _lost(self, field: str, known: set[str]) -> str:
-        asked = clean_text(self.form.data.get(field, ""), _MAX_LENGTH)
-        return "" if asked in known else asked
+        value = clean_text(self.form.data.get(field, ""), _MAX_LENGTH)
+        return "" if value in known else value
 
     @property
     def settings(self) -> tuple[str, ...]:
@@ -69,18 +69,18 @@ class Proposal(BaseProposal):
         return Blocker("store-choice", gettext("Waiting for the discovery store"))
 
 
-def initial_form_data(given: QueryDict) -> QueryDict:
+def initial_form_data(params: QueryDict) -> QueryDict:
     """What the form says before anybody touched it: a name, three members, a host.
 
     A link may bring answers with it.
     """
-    data = form_data_from_operation(given.get("from", ""))
+    data = form_data_from_operation(params.get("from", ""))
     # A form that is shown again has no entry for a field that the user has cleared.
-    is_resumed = bool(data) or "making" in given
-    if not is_resumed and not any(name in given for name in PRESELECTED):
+    is_resumed = bool(data) or "making" in params
+    if not is_resumed and not any(name in params for name in PRESELECTED):
         data.update(PRESELECTED)
-    for name in given:
-        data.setlist(name, given.getlist(name))
+    for name in params:
+        data.setlist(name, params.getlist(name))
     data.setdefault("name", queries.free_name("cluster"))
     data.setdefault("size", str(DEFAULT_SIZE))
     data.setdefault("bootstrap", BootstrapMode.STATIC.value)
@@ -92,20 +92,20 @@ def initial_form_data(given: QueryDict) -> QueryDict:
 
 def evaluate_form(data: QueryDict) -> Proposal:
     """Ask the desk what it would make of the answers."""
-    around = queries.load_environment()
+    environment = queries.load_environment()
     chosen = tuple(data.getlist("hosts"))
     form = ClusterForm(data)
     form.is_valid()
     request = form.to_request()
-    places = [host for host in around.hosts if host.name in chosen]
+    chosen_hosts = [host for host in environment.hosts if host.name in chosen]
     proposal = Proposal(
         form=form,
-        hosts=around.hosts,
+        hosts=environment.hosts,
         chosen=chosen,
-        versions=build_version_choices(places, request),
-        meeting=build_discovery_section(request, data, places),
+        versions=build_version_choices(chosen_hosts, request),
+        meeting=build_discovery_section(request, data, chosen_hosts),
     )
-    proposal.evaluate(request, around)
+    proposal.evaluate(request, environment)
     proposal.check = _find_check(proposal.plan, text_param(data, "check"))
     return proposal
 

@@ -29,22 +29,22 @@ def recover(request: HttpRequest, name: str) -> HttpResponse:
 
 
 def _handle_submit(request: HttpRequest, name: str) -> HttpResponse:
-    written = request.POST
-    hosts, accept = written.getlist("hosts"), written.getlist("accept")
+    data = request.POST
+    hosts, accept = data.getlist("hosts"), data.getlist("accept")
     try:
         operation = actions.recover_cluster(
             get_actor(request),
             name,
-            confirm=written.get("confirm", "").strip(),
+            confirm=data.get("confirm", "").strip(),
             accept=accept,
             hosts=hosts,
-            shown=written.get("shown", ""),
+            shown=data.get("shown", ""),
             raise_revision=raises_revision(request),
         )
     except (SpecError, ConflictError) as error:
-        told = form_error_context(error, "confirm", "name", "hosts", "accept")
-        told |= {"hosts": hosts, "status": error_status(error)}
-        return _render_form(request, queries.preview_recovery(name, hosts), **told)
+        extra = form_error_context(error, "confirm", "name", "hosts", "accept")
+        extra |= {"hosts": hosts, "status": error_status(error)}
+        return _render_form(request, queries.preview_recovery(name, hosts), **extra)
     return redirect("operation", operation_id=operation.pk)
 
 
@@ -54,16 +54,16 @@ def _render_form(
     *,
     status: int = 200,
     notes: dict[str, str] | None = None,
-    **told: Any,
+    **extra: Any,
 ) -> HttpResponse:
     """Hosts that do not do stand at their choice; all else is in place of the form."""
-    against = [problem for problem in found.problems if not problem.can_accept]
-    hosts = [p for p in against if p.field == "hosts" and found.places]
-    beside = {problem.field: translate(problem.text) for problem in hosts}
-    context = told | {
+    errors = [problem for problem in found.problems if not problem.can_accept]
+    hosts = [p for p in errors if p.field == "hosts" and found.places]
+    host_notes = {problem.field: translate(problem.text) for problem in hosts}
+    context = extra | {
         "name": found.cluster,
         "recovery": found,
-        "notes": beside | (notes or {}),
+        "notes": host_notes | (notes or {}),
         **choices_context(request, (p for p in found.problems if p not in hosts)),
     }
     return render(request, "snapshots/recover.html", context, status=status)

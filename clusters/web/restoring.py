@@ -42,15 +42,15 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     authorize(get_actor(request))
     if request.method != "POST":
         return _render_form(request, snapshot_id)
-    written = request.POST
+    data = request.POST
     try:
-        if written.get("way") == "in_place":
+        if data.get("way") == "in_place":
             operation = actions.restore_in_place(
                 get_actor(request),
                 snapshot_id,
-                confirm=written.get("confirm", "").strip(),
-                raise_revision=written.get("raise_revision") == "on",
-                accept=written.getlist("accept"),
+                confirm=data.get("confirm", "").strip(),
+                raise_revision=data.get("raise_revision") == "on",
+                accept=data.getlist("accept"),
             )
         else:
             operation = restoring_new.submit(request, snapshot_id)
@@ -95,17 +95,17 @@ def _render_form(
     error: SpecError | ConflictError | None = None,
 ) -> HttpResponse:
     snapshot = queries.snapshot_row(snapshot_id)
-    written = request.POST
-    is_in_place = written.get("way") == "in_place"
-    shown = (
+    data = request.POST
+    is_in_place = data.get("way") == "in_place"
+    shown_fields = (
         ("accept", "snapshot") if is_in_place else restoring_new.handled_fields(request)
     )
     context = {
         "snapshot": snapshot,
         "new": restoring_new.form_context(request, snapshot, error),
         "in_place": choices_context(request, _in_place_problems(snapshot)),
-        "accepted": written.getlist("accept"),
-        **(form_error_context(error, "confirm", *shown) if error else {}),
+        "accepted": data.getlist("accept"),
+        **(form_error_context(error, "confirm", *shown_fields) if error else {}),
     }
     status = error_status(error) if error else 200
     return render(request, "snapshots/restore.html", context, status=status)

@@ -42,8 +42,10 @@ class RestoreForm(BaseOptionsForm):
     def settings(self) -> RestoreSettings:
         """An emptied option is removed; one that was not sent is inherited."""
         values = self.cleaned_data
-        sent = {n: values[PREFIX + n] for n in OPTIONS if PREFIX + n in self.data}
-        options = {name: None if value == "" else value for name, value in sent.items()}
+        submitted = {n: values[PREFIX + n] for n in OPTIONS if PREFIX + n in self.data}
+        options = {
+            name: None if value == "" else value for name, value in submitted.items()
+        }
         return RestoreSettings.from_values({**values, "options": options})
 
     @property

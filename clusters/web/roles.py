@@ -12,5 +12,5 @@ def role(request: HttpRequest) -> dict[str, object]:
     The database is asked when a template asks, so other pages pay nothing.
     """
     user = getattr(request, "user", None)
-    looks = SimpleLazyObject(lambda: user is not None and is_viewer(user))
-    return {"is_viewer": looks}
+    restricted = SimpleLazyObject(lambda: user is not None and is_viewer(user))
+    return {"is_viewer": restricted}

@@ -33,14 +33,14 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
     changes = _changes(request)
     found = queries.preview_schedule(name, changes)
     # Who changed the form once more has not seen what would go now.
-    is_seen = request.POST.get("seen") == _deletion_digest(found)
-    accept = ("snapshots_go",) if is_seen else ()
+    is_confirmed = request.POST.get("seen") == _deletion_digest(found)
+    accept = ("snapshots_go",) if is_confirmed else ()
     try:
         actions.change_schedule(get_actor(request), name, changes, accept=accept)
     except SpecError as error:
         return _render_form(request, name, found, status=error_status(error))
-    said = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
-    messages.success(request, said)
+    message = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
+    messages.success(request, message)
     return redirect("cluster_backups", name=name)
 
 
@@ -58,14 +58,14 @@ def _changes(request: HttpRequest) -> dict[str, int | None]:
 
 def _deletion_digest(found: queries.ScheduleView) -> str:
     """Stands for the snapshots that would be deleted."""
-    going = ",".join(row.id for row in found.going)
-    return hashlib.sha256(going.encode()).hexdigest()[:16] if going else ""
+    ids = ",".join(row.id for row in found.going)
+    return hashlib.sha256(ids.encode()).hexdigest()[:16] if ids else ""
 
 
 def _render_form(
     request: HttpRequest, name: str, found: queries.ScheduleView, status: int = 200
 ) -> HttpResponse:
-    wrong = {
+    errors = {
         problem.field: translate(problem.text)
         for problem in found.problems
         if not problem.can_accept
@@ -76,10 +76,10 @@ def _render_form(
         "schedule": found,
         "hours": sorted({*_HOURS, found.hours or _HOURS[0]}),
         "kept": [
-            (n, labels[n], request.POST.get(n, getattr(found, n)), wrong.get(n))
+            (n, labels[n], request.POST.get(n, getattr(found, n)), errors.get(n))
             for n in _RETENTION_FIELDS
         ],
         "seen": _deletion_digest(found),
-        "wrong": wrong.get("hours"),
+        "wrong": errors.get("hours"),
     }
     return render(request, "snapshots/schedule.html", context, status=status)

@@ -85,8 +85,8 @@ def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
     if request.method == "POST":
         accept = request.POST.getlist("accept")
         row = actions.delete_snapshot(get_actor(request), snapshot_id, accept=accept)
-        said = _("Deleted a snapshot of {name}.")
-        messages.success(request, said.replace("{name}", row.cluster_name))
+        message = _("Deleted a snapshot of {name}.")
+        messages.success(request, message.replace("{name}", row.cluster_name))
         return redirect("snapshots")
     authorize(get_actor(request))
     found = queries.snapshot_row(snapshot_id)

@@ -57,7 +57,7 @@ def build_usage_bar(space: DatabaseSpace) -> UsageBar | None:
 def build_charts(space: DatabaseSpace) -> tuple[Chart, ...]:
     """Of a day and of a month, as soon as there is something to compare."""
     now = timezone.now()
-    whole = (
+    periods = (
         (_("Last 24 hours"), _("24 h ago"), DAY, space.day),
         (_("Last 30 days"), _("30 d ago"), MONTH, space.month),
     )
@@ -65,7 +65,7 @@ def build_charts(space: DatabaseSpace) -> tuple[Chart, ...]:
         _chart(
             title, begins, _with_current(now, space, samples), resolution, space.quota
         )
-        for title, begins, resolution, samples in whole
+        for title, begins, resolution, samples in periods
         if len(samples) > 1
     )
 
@@ -87,9 +87,9 @@ def _chart(
     quota: int | None,
 ) -> Chart:
     sizes = [sample.size for sample in samples]
-    most = max(sizes)
-    is_quota = quota is not None and quota * _QUOTA_THRESHOLD <= most <= quota
-    top = quota if quota and is_quota else int(most * _HEADROOM) or 1
+    largest = max(sizes)
+    is_quota = quota is not None and quota * _QUOTA_THRESHOLD <= largest <= quota
+    top = quota if quota and is_quota else int(largest * _HEADROOM) or 1
     start = timezone.now() - timedelta(seconds=resolution.kept)
     runs = list(_split_at_gaps(samples, timedelta(seconds=_GAP * resolution.every)))
 
@@ -110,7 +110,7 @@ def _chart(
         top=top,
         is_quota=is_quota,
         least=min(sizes),
-        most=most,
+        most=largest,
     )
 
 

@@ -62,8 +62,8 @@ def preview(request: HttpRequest) -> HttpResponse:
     )
 
 
-def _initial_data(given: QueryDict) -> QueryDict:
-    data = given.copy()
+def _initial_data(params: QueryDict) -> QueryDict:
+    data = params.copy()
     data.setdefault("kind", MANAGED)
     data.setdefault("protocol", StoreProtocol.V2.value)
     data.setdefault("name", free_store_name())
@@ -74,22 +74,29 @@ def _initial_data(given: QueryDict) -> QueryDict:
 def _evaluate(data: QueryDict) -> StoreProposal:
     form = StoreForm(data)
     form.is_valid()
-    wanted = form.to_request()
-    around = queries.load_environment()
+    store_request = form.to_request()
+    environment = queries.load_environment()
     if form.is_external:
         form.add_problems(
-            (*external_store_problems(wanted), *name_problems(wanted.name))
+            (
+                *external_store_problems(store_request),
+                *name_problems(store_request.name),
+            )
         )
-        return StoreProposal(form=form, hosts=around.hosts, versions=VersionChoices())
-    asked = build_store_cluster_request(wanted)
-    chosen = [host for host in around.hosts if host.name == wanted.host]
-    problems = tuple(managed_store_problems(wanted))
+        return StoreProposal(
+            form=form, hosts=environment.hosts, versions=VersionChoices()
+        )
+    as_cluster = build_store_cluster_request(store_request)
+    chosen = [host for host in environment.hosts if host.name == store_request.host]
+    problems = tuple(managed_store_problems(store_request))
     form.add_problems(problems)
-    is_known = wanted.protocol in set(StoreProtocol)
-    versions = build_version_choices(chosen, asked) if is_known else VersionChoices()
-    proposal = StoreProposal(form=form, hosts=around.hosts, versions=versions)
+    is_known = store_request.protocol in set(StoreProtocol)
+    versions = (
+        build_version_choices(chosen, as_cluster) if is_known else VersionChoices()
+    )
+    proposal = StoreProposal(form=form, hosts=environment.hosts, versions=versions)
     if is_known:
-        proposal.evaluate(asked, around)
+        proposal.evaluate(as_cluster, environment)
     return proposal
 
 
@@ -97,13 +104,13 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
     form = StoreForm(request.POST)
     if not form.is_valid():
         return _render_form(request, _evaluate(request.POST), status=INVALID)
-    wanted = form.to_request()
-    by = get_actor(request, text_param(request.POST, "key"))
+    store_request = form.to_request()
+    actor = get_actor(request, text_param(request.POST, "key"))
     try:
         if form.is_external:
-            actions.add_external_store(by, wanted)
-            return redirect("store", name=wanted.name)
-        operation = actions.create_managed_store(by, wanted)
+            actions.add_external_store(actor, store_request)
+            return redirect("store", name=store_request.name)
+        operation = actions.create_managed_store(actor, store_request)
     except SpecError as error:
         return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
     except (ConflictError, IdempotencyError) as error:

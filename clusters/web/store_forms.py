@@ -44,8 +44,8 @@ class StoreForm(forms.Form):
 
     kind = forms.CharField(label=_("Run by"), max_length=20, required=False)
 
-    def __init__(self, *given: Any, **named: Any) -> None:
-        super().__init__(*given, **named)
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
         self.fields.update(request_fields(STORE_FIELDS | ACCESS_FIELDS))
         self.fields["accept"] = MultipleValueField(required=False)
         # A page that is sent with `key` has asked once: see idempotency.
@@ -60,18 +60,20 @@ class StoreForm(forms.Form):
 
     def to_request(self) -> StoreRequest:
         """The request; what could not be read is as if it had been left empty."""
-        asked = defaultdict(str, self.cleaned_data)
+        cleaned = defaultdict(str, self.cleaned_data)
         if self.is_external:
-            return _external_request(asked)
+            return _external_request(cleaned)
         plain = {name: STORE_FIELDS[name] for name in ("name", "protocol")}
-        return StoreRequest(**with_field_defaults(plain | MANAGED_STORE_FIELDS, asked))
+        return StoreRequest(
+            **with_field_defaults(plain | MANAGED_STORE_FIELDS, cleaned)
+        )
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
         """Show each problem beside its field; what has no field stands at the top."""
-        unread = set(self.errors)
+        invalid = set(self.errors)
         for problem in problems:
             field = self.field_of(problem)
-            if field not in unread:
+            if field not in invalid:
                 self.add_error(field or None, translate(problem.text))
 
     def field_of(self, problem: Problem) -> str:
@@ -81,8 +83,8 @@ class StoreForm(forms.Form):
     @property
     def static_note_fields(self) -> list[forms.BoundField]:
         """Fields whose notes stand alone, not within a part that is drawn anew."""
-        drawn = {"accept", "host"}
-        return [field for field in self if field.name not in drawn]
+        rerendered = {"accept", "host"}
+        return [field for field in self if field.name not in rerendered]
 
     @property
     def changed_settings(self) -> tuple[str, ...]:
@@ -102,11 +104,13 @@ class StoreForm(forms.Form):
         return any(self.errors.get(name) or self.data.get(name) for name in names)
 
 
-def _external_request(asked: Mapping[str, Any]) -> StoreRequest:
+def _external_request(cleaned: Mapping[str, Any]) -> StoreRequest:
     plain = {name: STORE_FIELDS[name] for name in ("name", "protocol")}
-    access = with_field_defaults(ACCESS_FIELDS, {**asked, "key": asked["client_key"]})
+    access = with_field_defaults(
+        ACCESS_FIELDS, {**cleaned, "key": cleaned["client_key"]}
+    )
     return StoreRequest(
-        **with_field_defaults(plain | EXTERNAL_STORE_FIELDS, asked),
+        **with_field_defaults(plain | EXTERNAL_STORE_FIELDS, cleaned),
         access=StoreAccess(**access),
     )
 

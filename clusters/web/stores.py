@@ -66,10 +66,10 @@ def set_anonymous(request: HttpRequest, name: str) -> HttpResponse:
     """Let anybody ask for tokens, or only those who log in."""
     is_open = request.POST.get("anonymous") == "on"
     actions.change_store(get_actor(request), name, anonymous=is_open)
-    said = _("Getting a token from {name} now requires a login.")
+    message = _("Getting a token from {name} now requires a login.")
     if is_open:
-        said = _("Anyone who can reach the panel can now get tokens from {name}.")
-    messages.success(request, said.replace("{name}", name))
+        message = _("Anyone who can reach the panel can now get tokens from {name}.")
+    messages.success(request, message.replace("{name}", name))
     return redirect("store", name=name)
 
 
@@ -77,10 +77,10 @@ def set_anonymous(request: HttpRequest, name: str) -> HttpResponse:
 @handle_panel_errors
 def new_token(request: HttpRequest, name: str) -> HttpResponse:
     """Get a fresh token, and show it."""
-    by, size = get_actor(request), parse_number(request.POST.get("size", ""))
-    authorize(by)
+    actor, size = get_actor(request), parse_number(request.POST.get("size", ""))
+    authorize(actor)
     try:
-        token = actions.new_token(by, size=size, store=name)
+        token = actions.new_token(actor, size=size, store=name)
     except PanelError as error:
         context = {**_store_context(request, name), "token_error": error_context(error)}
         status = error_status(error)
@@ -139,14 +139,14 @@ def _render_confirmation(
 
 def _store_context(request: HttpRequest, name: str) -> dict[str, Any]:
     found = visible_store(queries.store_page(name), request.user)
-    wanted = request.GET.get("token", "")
-    fresh = next((token for token in found.tokens if token.id == wanted), None)
+    token_id = request.GET.get("token", "")
+    fresh = next((token for token in found.tokens if token.id == token_id), None)
     origin = f"{request.scheme}://{request.get_host()}"
-    login = "" if found.anonymous else '-H "Authorization: Bearer $TOKEN" '
+    auth_header = "" if found.anonymous else '-H "Authorization: Bearer $TOKEN" '
     return {
         "store": found,
         "fresh": fresh,
         "sizes": SIZES,
         "size": _TOKEN_SIZE,
-        "curl": f'curl {login}"{origin}/new?size={_TOKEN_SIZE}"',
+        "curl": f'curl {auth_header}"{origin}/new?size={_TOKEN_SIZE}"',
     }

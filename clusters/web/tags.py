@@ -54,13 +54,13 @@ def icon(name: str) -> SafeString:
 @register.simple_tag
 def badge(kind: str, state: str, size: str = "") -> SafeString:
     """A state as sign and word: `kind` is cluster, member, operation, step or check."""
-    look = words.get_style(getattr(words, kind.upper()), state)
+    style = words.get_style(getattr(words, kind.upper()), state)
     return format_html(
         '<span class="badge tone-{} {}">{}{}</span>',
-        look.tone,
+        style.tone,
         size,
-        icon(look.icon),
-        look.word,
+        icon(style.icon),
+        style.word,
     )
 
 
@@ -72,9 +72,9 @@ def tone(kind: str, state: str) -> str:
 @register.simple_tag
 def sign(kind: str, state: str) -> SafeString:
     """The sign alone, with its word for those who do not see it."""
-    look = words.get_style(getattr(words, kind.upper()), state)
+    style = words.get_style(getattr(words, kind.upper()), state)
     return format_html(
-        '{}<span class="unseen">{}</span>', icon(look.icon), state_prefix(look.word)
+        '{}<span class="unseen">{}</span>', icon(style.icon), state_prefix(style.word)
     )
 
 
@@ -168,8 +168,8 @@ def export_title(form: str) -> str:
 
 @register.filter
 def export_sentence(export: Export) -> str:
-    kept, empty = words.EXPORT_SENTENCES[export.format]
-    return str(kept if export.keeps_data else empty)
+    with_data, empty = words.EXPORT_SENTENCES[export.format]
+    return str(with_data if export.keeps_data else empty)
 
 
 @register.filter

@@ -120,7 +120,7 @@ class Phase:
     @property
     def current(self) -> StepLine | None:
         """Return the running step, if there is one."""
-        steps = (shown.step for shown in self.steps)
+        steps = (entries.step for entries in self.steps)
         return next((s for s in steps if s.state == StepState.RUNNING), None)
 
     @property
@@ -169,16 +169,19 @@ def _never_started(step: StepLine) -> bool:
 def plan_phases(plan: PlanPreview) -> list[tuple[str, list[PlanLine]]]:
     """The lines of a plan that is not yet carried out, one for steps that are alike."""
     ordered = sorted(plan.steps, key=lambda step: _order(step.kind))
-    alike = [list(group) for _key, group in groupby(ordered, _group_key)]
-    lines = [_plan_line(steps) for steps in alike]
+    similar = [list(group) for _key, group in groupby(ordered, _group_key)]
+    lines = [_plan_line(steps) for steps in similar]
     phases = _by_title(lines, lambda line: _title(line.kind))
-    both = "" if plan.network else _title(StepKind.CREATE_VOLUME)
-    return [(_("Storage") if t == both else t, alike) for t, alike in phases.items()]
+    storage_title = "" if plan.network else _title(StepKind.CREATE_VOLUME)
+    return [
+        (_("Storage") if t == storage_title else t, alike)
+        for t, alike in phases.items()
+    ]
 
 
-def _plan_line(alike: list[PlannedStep]) -> PlanLine:
-    targets = ", ".join(step.target for step in alike)
-    return PlanLine(alike[0].kind, targets, alike[0].cause)
+def _plan_line(similar: list[PlannedStep]) -> PlanLine:
+    targets = ", ".join(step.target for step in similar)
+    return PlanLine(similar[0].kind, targets, similar[0].cause)
 
 
 def _group_key(step: PlannedStep) -> tuple[str, str]:
@@ -221,11 +224,11 @@ def _title(kind: str) -> str:
 
 
 def _phase(title: str, steps: tuple[StepLine, ...], *, is_rolling: bool) -> Phase:
-    shown = tuple(TimelineStep(step, _gauge(step.progress)) for step in steps)
+    entries = tuple(TimelineStep(step, _gauge(step.progress)) for step in steps)
     state = _state({s.state for s in steps})
     is_row = is_rolling and steps[0].member and len(steps) > 1
     summary = member_summary(title, [s.kind for s in steps]) if is_row else ""
-    return Phase(title, state, shown, summary)
+    return Phase(title, state, entries, summary)
 
 
 def _state(states: set[str]) -> str:
@@ -248,8 +251,10 @@ def _gauge(progress: Mapping[str, Any]) -> Gauge | None:
         in_bytes = bool(layers) or progress.get("unit") == "bytes"
         parts.append(_fraction(current, total, in_bytes=in_bytes))
     if layers:
-        words = ngettext("{done} of {count} layer", "{done} of {count} layers", layers)
-        parts.append(words.format(done=complete, count=layers))
+        template = ngettext(
+            "{done} of {count} layer", "{done} of {count} layers", layers
+        )
+        parts.append(template.format(done=complete, count=layers))
     if not total:
         current, total = complete, layers
     return Gauge(min(current, total), total, " · ".join(parts))

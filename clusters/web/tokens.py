@@ -47,8 +47,8 @@ def revoke(request: HttpRequest, token_id: UUID) -> HttpResponse:
 
 def _cursor(request: HttpRequest) -> str:
     """The token after which a page begins, when there is such a one."""
-    written = request.GET.get("before", "")
+    value = request.GET.get("before", "")
     try:
-        return queries.token_row(UUID(written)).id
+        return queries.token_row(UUID(value)).id
     except (ValueError, NotFoundError):
         return ""

@@ -31,10 +31,10 @@ class StreamingUploadHandler(FileUploadHandler):
         self.upload = upload
         self.error: PanelError | None = None
 
-    def new_file(self, *args: Any, **more: Any) -> None:
+    def new_file(self, *args: Any, **kwargs: Any) -> None:
         if self.file_name or args[0] != "file":
             raise SkipFile
-        super().new_file(*args, **more)
+        super().new_file(*args, **kwargs)
 
     def receive_data_chunk(self, raw_data: bytes, start: int) -> None:  # noqa: ARG002
         try:
@@ -52,30 +52,30 @@ class StreamingUploadHandler(FileUploadHandler):
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def upload(request: HttpRequest) -> HttpResponse:
-    by = get_actor(request)
+    actor = get_actor(request)
     if request.method != "POST":
-        authorize(by)
+        authorize(actor)
         return _render_form(request)
     try:
         size = int(request.META.get("CONTENT_LENGTH") or 0)
-        with actions.upload_snapshot(by, size=size) as taking:
-            passing = StreamingUploadHandler(taking)
-            request.upload_handlers = [passing]
-            return _save_upload(request, passing)
+        with actions.upload_snapshot(actor, size=size) as pending:
+            handler = StreamingUploadHandler(pending)
+            request.upload_handlers = [handler]
+            return _save_upload(request, handler)
     except SpecError as error:
         return _render_form(request, error)
 
 
 @csrf_protect
-def _save_upload(request: HttpRequest, passing: StreamingUploadHandler) -> HttpResponse:
+def _save_upload(request: HttpRequest, handler: StreamingUploadHandler) -> HttpResponse:
     name = text_param(request.POST, "name")
-    if passing.error is not None:
-        raise passing.error
-    if not passing.file_name:
-        none = Problem(field="file", code="file_missing", text=say("Choose a file."))
-        raise SpecError([none])
+    if handler.error is not None:
+        raise handler.error
+    if not handler.file_name:
+        missing = Problem(field="file", code="file_missing", text=say("Choose a file."))
+        raise SpecError([missing])
     accept = request.POST.getlist("accept")
-    row = passing.upload.keep(name=name, file=passing.file_name, accept=accept)
+    row = handler.upload.keep(name=name, file=handler.file_name, accept=accept)
     return redirect("snapshot_restore", snapshot_id=row.pk)
 
 

@@ -146,8 +146,8 @@ urlpatterns = [
         name="operation_cancel",
     ),
     *(
-        path(f"operations/<uuid:operation_id>/{act}/", view, name=name)
-        for act, name, view in (
+        path(f"operations/<uuid:operation_id>/{action}/", view, name=name)
+        for action, name, view in (
             ("pause", "operation_pause", operations.pause),
             ("resume", "operation_resume", operations.resume),
             ("roll-back-member", "operation_take_back", operations.roll_back_member),

@@ -42,8 +42,8 @@ def create(request: HttpRequest) -> HttpResponse:
     form = UserForm(request.POST or None)
     if request.method == "POST" and form.is_valid():
         try:
-            made = actions.create_user(get_actor(request), _user_request(form))
-            return _render_password_link(request, made.pk)
+            created = actions.create_user(get_actor(request), _user_request(form))
+            return _render_password_link(request, created.pk)
         except SpecError as error:
             form.add_spec_error(error)
     status = INVALID if form.errors else 200
@@ -56,16 +56,16 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
     """One user: name, role, whether they may log in, and their API tokens."""
     authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
-    shown = {"name": found.name, "role": found.role, "is_active": found.is_active}
-    form = UserForm(request.POST if request.method == "POST" else None, initial=shown)
+    initial = {"name": found.name, "role": found.role, "is_active": found.is_active}
+    form = UserForm(request.POST if request.method == "POST" else None, initial=initial)
     conflict, status = None, 200
     if request.method == "POST" and form.is_valid():
         try:
             changed = actions.change_user(
                 get_actor(request), user_id, _user_request(form)
             )
-            said = _("Saved {name}.").replace("{name}", changed.username)
-            messages.success(request, said)
+            message = _("Saved {name}.").replace("{name}", changed.username)
+            messages.success(request, message)
             return redirect("users")
         except SpecError as error:
             form.add_spec_error(error)
@@ -100,8 +100,8 @@ def delete(request: HttpRequest, user_id: int) -> HttpResponse:
         confirm = form.cleaned_data["confirm"]
         try:
             actions.delete_user(get_actor(request), user_id, confirm=confirm)
-            said = _("Deleted {name}.").replace("{name}", found.name)
-            messages.success(request, said)
+            message = _("Deleted {name}.").replace("{name}", found.name)
+            messages.success(request, message)
             return redirect("users")
         except SpecError as error:
             form.add_spec_error(error)

@@ -35,7 +35,7 @@ class VersionChoices:
 
     @property
     def default(self) -> str:
-        return next((offer.version for offer in self.fitting), "")
+        return next((choice.version for choice in self.fitting), "")
 
 
 def build_version_choices(
@@ -47,21 +47,21 @@ def build_version_choices(
     """
     if not chosen:
         return VersionChoices()
-    there = set.intersection(*(set(host.versions) for host in chosen))
-    to_get = set.intersection(*({*h.versions, *h.pullable} for h in chosen))
-    known = {version for text in to_get if (version := known_version(text))}
-    misfits = {
+    installed = set.intersection(*(set(host.versions) for host in chosen))
+    available = set.intersection(*({*h.versions, *h.pullable} for h in chosen))
+    known = {version for text in available if (version := known_version(text))}
+    problems = {
         v: tuple(_incompatibilities(request, v)) for v in sorted(known, reverse=True)
     }
-    fitting = [v for v, reasons in misfits.items() if not reasons]
+    compatible = [v for v, reasons in problems.items() if not reasons]
     if any(host.kind == HostKind.PROCESS for host in chosen):
-        fitting.sort(key=lambda version: str(version) not in there)
+        compatible.sort(key=lambda version: str(version) not in installed)
     return VersionChoices(
-        fitting=tuple(_choice(str(version), there) for version in fitting),
+        fitting=tuple(_choice(str(version), installed) for version in compatible),
         rest=tuple(
-            dict.fromkeys(reasons[0] for reasons in misfits.values() if reasons)
+            dict.fromkeys(reasons[0] for reasons in problems.values() if reasons)
         ),
-        has_newer=bool(fitting) and fitting[0] < max(fitting),
+        has_newer=bool(compatible) and compatible[0] < max(compatible),
     )
 
 
@@ -69,7 +69,9 @@ def _incompatibilities(request: ClusterRequest, version: Version) -> Iterable[st
     return (translate(p.text) for p in version_compatibility_problems(request, version))
 
 
-def _choice(version: str, there: set[str]) -> VersionChoice:
+def _choice(version: str, installed: set[str]) -> VersionChoice:
     return VersionChoice(
-        version=version, is_there=version in there, marks=release_advisories(version)
+        version=version,
+        is_there=version in installed,
+        marks=release_advisories(version),
     )

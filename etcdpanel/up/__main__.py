@@ -14,29 +14,31 @@ OPTIONS = {"port": "ETCDPANEL_PORT", "bind": "ETCDPANEL_BIND"}
 
 def build_parser() -> ArgumentParser:
     translate = get_translator()
-    whole = ArgumentParser(prog="etcdpanel")
-    commands = whole.add_subparsers(dest="command", metavar="COMMAND", required=True)
+    root_parser = ArgumentParser(prog="etcdpanel")
+    commands = root_parser.add_subparsers(
+        dest="command", metavar="COMMAND", required=True
+    )
     for name, summary in PANEL_COMMANDS.items():
-        words = translate(summary)
-        one = commands.add_parser(name, help=words, description=words)
+        description = translate(summary)
+        subparser = commands.add_parser(name, help=description, description=description)
         if name == "stop":
             continue
         for option, variable in OPTIONS.items():
-            one.add_argument(f"--{option}", help=f"instead of {variable}")
+            subparser.add_argument(f"--{option}", help=f"instead of {variable}")
         if name == "run":
-            one.add_argument("--report-to", type=int, help=SUPPRESS)
-    return whole
+            subparser.add_argument("--report-to", type=int, help=SUPPRESS)
+    return root_parser
 
 
-def dispatch(given: Namespace) -> None:
+def dispatch(options: Namespace) -> None:
     for option, variable in OPTIONS.items():
-        if value := getattr(given, option, None):
+        if value := getattr(options, option, None):
             os.environ[variable] = value
-    match given.command:
+    match options.command:
         case "run":
             from etcdpanel.up.run import run
 
-            run(report_to=given.report_to)
+            run(report_to=options.report_to)
         case "stop":
             from etcdpanel.up.background import stop
 
@@ -51,11 +53,11 @@ def dispatch(given: Namespace) -> None:
             clean()
 
 
-def main(words: list[str]) -> int:
+def main(args: list[str]) -> int:
     # Both spellings, as of all commands.
-    words = [word.replace("_", "-") for word in words[:1]] + words[1:]
+    args = [word.replace("_", "-") for word in args[:1]] + args[1:]
     try:
-        dispatch(build_parser().parse_args(words))
+        dispatch(build_parser().parse_args(args))
     except LaunchError as error:
         print_error(error.full_message())
         return error.code

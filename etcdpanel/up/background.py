@@ -39,9 +39,9 @@ def start(home: Home) -> dict[str, Any] | None:
     os.close(writable)
     # Ends when the panel has told, or has died.
     with os.fdopen(readable, encoding="utf-8") as pipe:
-        told = pipe.read()
-    if told:
-        return dict(json.loads(told))
+        startup_json = pipe.read()
+    if startup_json:
+        return dict(json.loads(startup_json))
     code = process.wait()
     raise LaunchError("\n".join(last_lines(log, 15)), code=code or 1)
 
@@ -65,10 +65,10 @@ def stop() -> None:
 
 
 def wait_until_stopped(home: Home) -> bool:
-    end = time.monotonic() + STOP_SECONDS
-    never = threading.Event()
+    deadline = time.monotonic() + STOP_SECONDS
+    pause = threading.Event()
     while lock.get_holder(home) is not None:
-        if time.monotonic() > end:
+        if time.monotonic() > deadline:
             return False
-        never.wait(POLL_SECONDS)
+        pause.wait(POLL_SECONDS)
     return True

@@ -53,17 +53,17 @@ def is_free(port: int) -> bool:
     return True
 
 
-def choose_port(kept: Path) -> int:
+def choose_port(port_file: Path) -> int:
     """The one of last time if it is free, so that open shells still find it."""
     try:
-        candidates = [int(kept.read_text(encoding="utf-8"))]
+        candidates = [int(port_file.read_text(encoding="utf-8"))]
     except (OSError, ValueError):
         candidates = []
     candidates += random.sample(PORTS, 50)
     port = next((port for port in candidates if is_free(port)), None)
     if port is None:
         raise LaunchError("No free port between 20000 and 32767 for the broker.")
-    write_private(kept, str(port))
+    write_private(port_file, str(port))
     return port
 
 
@@ -88,9 +88,9 @@ def is_ready(home: Home) -> bool:
     password = get_or_create_secret(home.broker / "password")
     port = int((home.broker / "port").read_text(encoding="utf-8"))
     try:
-        with socket.create_connection(("127.0.0.1", port), timeout=1) as wire:
-            wire.sendall(f"AUTH {password}\r\nPING\r\n".encode())
-            replies = wire.makefile("rb")
+        with socket.create_connection(("127.0.0.1", port), timeout=1) as sock:
+            sock.sendall(f"AUTH {password}\r\nPING\r\n".encode())
+            replies = sock.makefile("rb")
             return replies.readline() == b"+OK\r\n" and b"PONG" in replies.readline()
     except OSError:
         return False
@@ -98,9 +98,9 @@ def is_ready(home: Home) -> bool:
 
 def quarantine_data(home: Home) -> Path | None:
     """Move away a file that the broker cannot read: only doorbells are in it."""
-    kept = home.broker / "appendonlydir"
-    if not kept.is_dir():
+    data_dir = home.broker / "appendonlydir"
+    if not data_dir.is_dir():
         return None
-    away = home.broker / f"appendonlydir.unreadable.{os.getpid()}"
-    kept.rename(away)
-    return away
+    moved_to = home.broker / f"appendonlydir.unreadable.{os.getpid()}"
+    data_dir.rename(moved_to)
+    return moved_to

@@ -36,8 +36,8 @@ class ProcessSpec:
 class ChildProcess:
     """A part's process, the only one of its part at a time."""
 
-    def __init__(self, part: ProcessSpec) -> None:
-        self.spec = part
+    def __init__(self, spec: ProcessSpec) -> None:
+        self.spec = spec
         self.process: subprocess.Popen[bytes] | None = None
         self.crash_count = 0
         self.restart_at = 0.0
@@ -69,15 +69,15 @@ class ChildProcess:
         if self.process is None or self.process.poll() is None:
             return ""
         code = self.process.returncode
-        lived = time.monotonic() - self.started
+        uptime = time.monotonic() - self.started
         # Its children would go on beside the next start's.
         kill_group(self.process.pid)
         self.process = None
-        self.crash_count = 1 if lived > STABLE_SECONDS else self.crash_count + 1
+        self.crash_count = 1 if uptime > STABLE_SECONDS else self.crash_count + 1
         delay = RESTART_DELAYS[min(self.crash_count, len(RESTART_DELAYS)) - 1]
         self.restart_at = time.monotonic() + delay
-        again = f"restarting in {delay:g} s" if delay else "restarting"
-        return f"{describe_exit(code)} after {lived:.0f} s; {again}"
+        restart_note = f"restarting in {delay:g} s" if delay else "restarting"
+        return f"{describe_exit(code)} after {uptime:.0f} s; {restart_note}"
 
     def kill(self) -> None:
         """End what is left of it and of its group."""

@@ -26,9 +26,9 @@ class LaunchError(Exception):
     """It did not work: why, what to do, and the lines that show it."""
 
     def __init__(
-        self, sentence: str, *, code: int = 1, evidence: Iterable[str] = ()
+        self, message: str, *, code: int = 1, evidence: Iterable[str] = ()
     ) -> None:
-        super().__init__(sentence)
+        super().__init__(message)
         self.code = code
         self.evidence = tuple(evidence)
 
@@ -46,11 +46,11 @@ class ProgressBar:
         self.redraws = stream.isatty()
         self.last = ""
 
-    def show(self, done: int, total: int, doing: str) -> None:
+    def show(self, done: int, total: int, label: str) -> None:
         filled = self.WIDTH * done // max(total, 1)
         bar = "#" * filled + "." * (self.WIDTH - filled)
         # Without a plan yet there is nothing to count.
-        line = f"[{bar}] {f'{done}/{total}  ' if total else ''}{doing}"
+        line = f"[{bar}] {f'{done}/{total}  ' if total else ''}{label}"
         if line == self.last:
             return
         self.last = line

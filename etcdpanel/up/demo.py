@@ -36,20 +36,20 @@ POLL_SECONDS = 0.2
 
 def demo() -> None:
     home = homes.from_environment()
-    rest = ApiClient(*ensure_panel(home))
-    if not cluster_exists_when_idle(rest):
-        create(rest)
-    print_cluster(rest)
+    api = ApiClient(*ensure_panel(home))
+    if not cluster_exists_when_idle(api):
+        create(api)
+    print_cluster(api)
 
 
 def clean() -> None:
     """Remove the cluster through the panel, for only it knows all its parts."""
     home = homes.from_environment()
-    rest = ApiClient(*ensure_panel(home))
-    if cluster_exists_when_idle(rest):
+    api = ApiClient(*ensure_panel(home))
+    if cluster_exists_when_idle(api):
         say(f"Deleting the cluster {NAME}.")
         path = f"/clusters/{NAME}/?confirm={NAME}"
-        follow_operation(rest, rest.call("DELETE", path)["operation"])
+        follow_operation(api, api.call("DELETE", path)["operation"])
     else:
         say(f"There is no cluster {NAME}.")
     background.stop()
@@ -57,35 +57,35 @@ def clean() -> None:
 
 def ensure_panel(home: Home) -> tuple[str, str]:
     """The address of the panel and a token for it."""
-    told = background.start(home)
+    startup_info = background.start(home)
     found = lock.get_holder(home)
     if found is None:
         raise LaunchError(
             f"The panel on {home.path} has stopped again. Logs: {home.logs}"
         )
-    if told is None:
+    if startup_info is None:
         say(f"The panel is already running at {found.address}.")
     else:
         say(f"The panel runs at {found.address}, in the background.")
-        print_login(told)
+        print_login(startup_info)
     print_home(home)
     return found.address, get_token(home, found.address)
 
 
 def get_token(home: Home, address: str) -> str:
     """The one of last time if it still opens the door."""
-    kept = home.run / "demo.json"
+    token_file = home.run / "demo.json"
     try:
-        value = str(json.loads(kept.read_text(encoding="utf-8"))["token"])
+        value = str(json.loads(token_file.read_text(encoding="utf-8"))["token"])
         ApiClient(address, value).get("/hosts/")
     except (OSError, ValueError, KeyError, LaunchError):
         value = new_token()
-        write_private(kept, json.dumps({"token": value}))
+        write_private(token_file, json.dumps({"token": value}))
     return value
 
 
 def new_token() -> str:
-    made = subprocess.run(  # noqa: S603  # our own command
+    result = subprocess.run(  # noqa: S603  # our own command
         python_command(
             "-m", "etcdpanel", "create_api_token", "--user", ADMIN, "--name", NAME
         ),
@@ -94,35 +94,35 @@ def new_token() -> str:
         cwd=ROOT,
         check=False,
     )
-    if made.returncode:
-        raise LaunchError(f"Could not create an API token:\n{made.stderr.strip()}")
-    return made.stdout.strip()
+    if result.returncode:
+        raise LaunchError(f"Could not create an API token:\n{result.stderr.strip()}")
+    return result.stdout.strip()
 
 
-def cluster_exists_when_idle(rest: ApiClient) -> bool:
+def cluster_exists_when_idle(api: ApiClient) -> bool:
     """Is the cluster there, once what is being done to it has ended?"""
-    cluster = rest.find(f"/clusters/{NAME}/")
+    cluster = api.find(f"/clusters/{NAME}/")
     if cluster is None:
         return False
     if cluster.get("operation"):
         say(f"Waiting for the {cluster['operation_kind']} of {NAME} to finish.")
-        follow_operation(rest, cluster["operation"])
-        return rest.find(f"/clusters/{NAME}/") is not None
+        follow_operation(api, cluster["operation"])
+        return api.find(f"/clusters/{NAME}/") is not None
     say(f"The cluster {NAME} already exists.")
     return True
 
 
-def create(rest: ApiClient) -> None:
+def create(api: ApiClient) -> None:
     """On the first place that works, saying why not on the others."""
-    places = sorted(wait_for_hosts(rest), key=lambda host: host["kind"] != "docker")
-    for number, host in enumerate(places):
+    hosts = sorted(wait_for_hosts(api), key=lambda host: host["kind"] != "docker")
+    for number, host in enumerate(hosts):
         if not host["usable"]:
             say(f"Not on {host['name']}: {host['reason']} {host['cure']}".rstrip())
             continue
         try:
-            create_on(rest, host)
+            create_on(api, host)
         except LaunchError as error:
-            if not any(other["usable"] for other in places[number + 1 :]):
+            if not any(other["usable"] for other in hosts[number + 1 :]):
                 raise
             say(f"It failed on {host['name']}: {error}")
         else:
@@ -130,17 +130,17 @@ def create(rest: ApiClient) -> None:
     raise LaunchError("No host can run etcd; see the messages above.")
 
 
-def create_on(rest: ApiClient, host: Json) -> None:
+def create_on(api: ApiClient, host: Json) -> None:
     """With the newest release if it soon comes, or else with what is installed."""
     newest = version_to_download(host)
     if newest:
         try:
-            create_cluster(rest, host, newest, FETCH_SECONDS)
+            create_cluster(api, host, newest, FETCH_SECONDS)
         except LaunchError as error:
             say(f"Not with etcd {newest}: {error}")
         else:
             return
-    create_cluster(rest, host, host["default_version"])
+    create_cluster(api, host, host["default_version"])
 
 
 def version_to_download(host: Json) -> str:
@@ -150,11 +150,11 @@ def version_to_download(host: Json) -> str:
 
 
 def create_cluster(
-    rest: ApiClient, host: Json, version: str, fetch_seconds: float = 0.0
+    api: ApiClient, host: Json, version: str, fetch_seconds: float = 0.0
 ) -> None:
     accept = ["release_corrupting"] if version in CORRUPTING_VERSIONS else []
-    what = "containers" if host["kind"] == "docker" else "processes of this machine"
-    say(f"Creating {NAME}: {SIZE} members of etcd {version} as {what}.")
+    runtime = "containers" if host["kind"] == "docker" else "processes of this machine"
+    say(f"Creating {NAME}: {SIZE} members of etcd {version} as {runtime}.")
     if accept:
         say(
             f"  etcd {version} is the only one available here, and it can corrupt data:"
@@ -168,38 +168,38 @@ def create_cluster(
         "hosts": [host["name"]],
         "accept": accept,
     }
-    operation = rest.call("POST", "/clusters/", body)["operation"]
+    operation = api.call("POST", "/clusters/", body)["operation"]
     if fetch_seconds:
-        await_release(rest, operation, fetch_seconds)
-    follow_operation(rest, operation)
+        await_release(api, operation, fetch_seconds)
+    follow_operation(api, operation)
 
 
-def await_release(rest: ApiClient, operation: str, seconds: float) -> None:
+def await_release(api: ApiClient, operation: str, seconds: float) -> None:
     """Until it is fetched, or could not be; LaunchError when that takes too long."""
     say(f"  It is fetched first, for {seconds:.0f} s at most.")
 
     def is_decided() -> bool:
-        found = rest.get(f"/operations/{operation}/")
+        found = api.get(f"/operations/{operation}/")
         pulls = [step for step in found["steps"] if step["kind"] == "pull_image"]
-        is_here = all(step["state"] == "succeeded" for step in pulls)
-        return bool(found["finished_at"] or (found["steps"] and is_here))
+        is_downloaded = all(step["state"] == "succeeded" for step in pulls)
+        return bool(found["finished_at"] or (found["steps"] and is_downloaded))
 
     if poll_until(is_decided, seconds):
         return
     with suppress(LaunchError):  # it may have ended just now
-        rest.call("POST", f"/operations/{operation}/cancel/")
+        api.call("POST", f"/operations/{operation}/cancel/")
     try:
-        follow_operation(rest, operation)
+        follow_operation(api, operation)
     except LaunchError as error:
-        late = f"it did not arrive within {seconds:.0f} s."
-        raise LaunchError(late) from error
+        message = f"it did not arrive within {seconds:.0f} s."
+        raise LaunchError(message) from error
 
 
-def wait_for_hosts(rest: ApiClient) -> list[Json]:
+def wait_for_hosts(api: ApiClient) -> list[Json]:
     """The hosts, once the worker has looked at each of them."""
 
     def all_seen() -> list[Json]:
-        hosts = rest.results("/hosts/")
+        hosts = api.results("/hosts/")
         return hosts if all(host["usable"] is not None for host in hosts) else []
 
     hosts = poll_until(all_seen, HOSTS_SECONDS)
@@ -208,26 +208,28 @@ def wait_for_hosts(rest: ApiClient) -> list[Json]:
     return hosts
 
 
-def poll_until(asks: Callable[[], ResultT], seconds: float) -> ResultT:
+def poll_until(check: Callable[[], ResultT], seconds: float) -> ResultT:
     """The first answer that is something, or the last one that was nothing."""
-    end = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     pause = threading.Event()
-    while not (answer := asks()) and time.monotonic() < end:
+    while not (result := check()) and time.monotonic() < deadline:
         pause.wait(POLL_SECONDS)
-    return answer
+    return result
 
 
-def follow_operation(rest: ApiClient, operation: str) -> None:
+def follow_operation(api: ApiClient, operation: str) -> None:
     """Its steps on the terminal until it has ended; LaunchError unless it did well."""
     progress = ProgressBar(sys.stdout)
 
     def ended() -> Json | None:
-        found = rest.get(f"/operations/{operation}/")
+        found = api.get(f"/operations/{operation}/")
         steps = found["steps"]
         done = [step for step in steps if step["state"] == "succeeded"]
-        doing = [step for step in steps if step["state"] == "running"]
+        running = [step for step in steps if step["state"] == "running"]
         progress.show(
-            len(done), len(steps), describe_step(doing[0]) if doing else found["state"]
+            len(done),
+            len(steps),
+            describe_step(running[0]) if running else found["state"],
         )
         return found if found["finished_at"] else None
 
@@ -236,41 +238,41 @@ def follow_operation(rest: ApiClient, operation: str) -> None:
     if found is None:
         raise LaunchError(f"Operation {operation} has not finished yet. See its page.")
     if found["state"] != "succeeded":
-        raise operation_error(rest, found)
+        raise operation_error(api, found)
 
 
 def describe_step(step: Json) -> str:
     return step["message"] or f"{step['kind']} {step['target']}".replace("_", " ")
 
 
-def operation_error(rest: ApiClient, operation: Json) -> LaunchError:
+def operation_error(api: ApiClient, operation: Json) -> LaunchError:
     """Why it failed, what to do, and how it went."""
-    events = rest.results(f"/operations/{operation['id']}/events/")
-    end = f"Operation {operation['state'].replace('_', ' ')}:"
-    said = (end, operation["explanation"], operation["advice"])
+    events = api.results(f"/operations/{operation['id']}/events/")
+    heading = f"Operation {operation['state'].replace('_', ' ')}:"
+    parts = (heading, operation["explanation"], operation["advice"])
     return LaunchError(
-        " ".join(filter(None, said)),
+        " ".join(filter(None, parts)),
         evidence=(event["message"] for event in events[-20:]),
     )
 
 
-def print_cluster(rest: ApiClient) -> None:
+def print_cluster(api: ApiClient) -> None:
     """The membership as the panel sees it, and where to go from here."""
     path = f"/clusters/{NAME}/"
 
     def all_started() -> bool:
         """By a look of the panel that runs now, not by one of last week."""
-        members = rest.results(f"{path}members/")
-        is_known = rest.get(path)["verdict"]["state"] != "unknown"
+        members = api.results(f"{path}members/")
+        is_known = api.get(path)["verdict"]["state"] != "unknown"
         return is_known and all(m["status"] == "started" for m in members)
 
     poll_until(all_started, STATUS_SECONDS)
-    members = rest.results(f"{path}members/")
-    cluster = rest.get(path)
+    members = api.results(f"{path}members/")
+    cluster = api.get(path)
     say(f"\n{format_table([HEADING, *(member_row(member) for member in members)])}\n")
-    verdict = cluster["verdict"]
-    say(" ".join(filter(None, (verdict.get("what"), verdict["why"], verdict["do"]))))
-    say(f"  open it          http://{rest.server}/clusters/{NAME}/")
+    health = cluster["verdict"]
+    say(" ".join(filter(None, (health.get("what"), health["why"], health["do"]))))
+    say(f"  open it          http://{api.server}/clusters/{NAME}/")
     say(f"  ask etcd         {cluster['etcdctl']}")
     say(f"  stop the panel   {format_invocation('stop')}  (members keep running)")
     say(f"  delete it all    {format_invocation('demo-clean')}")

@@ -62,11 +62,11 @@ def local_url(bind: str, port: int) -> str:
 
 def ssh_tunnel_command(bind: str, port: int) -> str:
     """The line that brings the panel to the desk of whoever came by ssh."""
-    came_by_ssh = os.environ.get("SSH_CONNECTION", "").split()
-    if bind in LOOPBACK and not came_by_ssh:
+    ssh_connection = os.environ.get("SSH_CONNECTION", "").split()
+    if bind in LOOPBACK and not ssh_connection:
         return ""
     # SSH_CONNECTION: client address, client port, server address, server port.
-    server = came_by_ssh[-2] if came_by_ssh[1:] else socket.gethostname()
+    server = ssh_connection[-2] if ssh_connection[1:] else socket.gethostname()
     user = os.environ.get("USER", "you")
-    inside = local_url(bind, port).removeprefix("http://")
-    return f"ssh -L {port}:{inside} {user}@{server}"
+    target = local_url(bind, port).removeprefix("http://")
+    return f"ssh -L {port}:{target} {user}@{server}"

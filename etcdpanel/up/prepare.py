@@ -41,10 +41,10 @@ def static_version() -> str:
 
 def static_is_stale(home: Home) -> bool:
     try:
-        kept = (home.static / ".version").read_text(encoding="utf-8")
+        stored = (home.static / ".version").read_text(encoding="utf-8")
     except OSError:
         return True
-    return kept != static_version()
+    return stored != static_version()
 
 
 def collect_static(home: Home) -> None:
@@ -67,17 +67,17 @@ def database_is_ready(home: Home) -> bool:
     """Whether all of this was done before: that takes a tenth of the time to see."""
     if env.secret("ETCDPANEL_DATABASE_URL") or not home.database.exists():
         return False
-    ours = {path.stem for path in ROOT.glob("clusters/migrations/0*.py")}
-    readable = f"{home.database.as_uri()}?mode=ro"
+    expected = {path.stem for path in ROOT.glob("clusters/migrations/0*.py")}
+    read_only_uri = f"{home.database.as_uri()}?mode=ro"
     try:
-        with closing(sqlite3.connect(readable, uri=True)) as wire:
-            ((version,),) = wire.execute("PRAGMA user_version")
-            ((has_users,),) = wire.execute("SELECT EXISTS (SELECT 1 FROM auth_user)")
+        with closing(sqlite3.connect(read_only_uri, uri=True)) as db:
+            ((version,),) = db.execute("PRAGMA user_version")
+            ((has_users,),) = db.execute("SELECT EXISTS (SELECT 1 FROM auth_user)")
             # Somebody may have gone back to an older release, and taken some back.
-            applied = wire.execute(
+            applied = db.execute(
                 "SELECT name FROM django_migrations WHERE app = 'clusters'"
             )
-            is_migrated = ours <= {name for (name,) in applied}
+            is_migrated = expected <= {name for (name,) in applied}
     except sqlite3.Error:
         return False
     return version == packages_version() and is_migrated and bool(has_users)
@@ -107,10 +107,10 @@ def create_first_admin() -> dict[str, str]:
     users = get_user_model().objects
     if users.exists():
         return {}
-    given = env.secret("ETCDPANEL_ADMIN_PASSWORD")
-    password = given or secrets.token_urlsafe(15)
+    configured_password = env.secret("ETCDPANEL_ADMIN_PASSWORD")
+    password = configured_password or secrets.token_urlsafe(15)
     users.create_superuser(ADMIN, password=password)
-    return {"created": ADMIN, "password": "" if given else password}
+    return {"created": ADMIN, "password": "" if configured_password else password}
 
 
 def main(tasks: list[str]) -> None:

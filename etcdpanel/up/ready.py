@@ -13,9 +13,9 @@ POLL_SECONDS = 0.02
 class ReadinessCheck:
     """Asks in a thread until the answer is yes, and then wakes the loop."""
 
-    def __init__(self, wake: WakeupPipe, asks: Callable[[], bool]) -> None:
+    def __init__(self, wake: WakeupPipe, check: Callable[[], bool]) -> None:
         self.wake = wake
-        self.check = asks
+        self.check = check
         self.ready = threading.Event()
         self.canceled = threading.Event()
         threading.Thread(target=self.poll, daemon=True).start()
@@ -45,8 +45,8 @@ def is_web_healthy(host: str, port: int) -> bool:
     """
     request = b"GET /healthz HTTP/1.0\r\nHost: localhost\r\n\r\n"
     try:
-        with socket.create_connection((host, port), timeout=10) as wire:
-            wire.sendall(request)
-            return b" 200 " in wire.recv(64)
+        with socket.create_connection((host, port), timeout=10) as sock:
+            sock.sendall(request)
+            return b" 200 " in sock.recv(64)
     except OSError:
         return False

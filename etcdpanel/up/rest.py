@@ -18,8 +18,8 @@ class ProblemError(LaunchError):
     def __init__(self, status: int, problem: Json) -> None:
         self.status = status
         self.problem = problem
-        told = problem.get("detail") or f"The panel answered {status}."
-        super().__init__("\n".join(filter(None, [told, problem.get("advice")])))
+        detail = problem.get("detail") or f"The panel answered {status}."
+        super().__init__("\n".join(filter(None, [detail, problem.get("advice")])))
 
 
 class ApiClient:
@@ -35,8 +35,8 @@ class ApiClient:
     def find(self, path: str) -> Json | None:
         try:
             return self.get(path)
-        except ProblemError as refusal:
-            if refusal.status == http.HTTPStatus.NOT_FOUND:
+        except ProblemError as error:
+            if error.status == http.HTTPStatus.NOT_FOUND:
                 return None
             raise
 
@@ -51,19 +51,19 @@ class ApiClient:
         if method != "GET":
             headers["Content-Type"] = "application/json"
             headers["Idempotency-Key"] = str(uuid.uuid4())
-        wire = http.client.HTTPConnection(self.server, timeout=TIMEOUT)
+        connection = http.client.HTTPConnection(self.server, timeout=TIMEOUT)
         try:
             content = json.dumps(body) if body is not None else None
-            wire.request(method, f"/api/v1{path}", body=content, headers=headers)
-            answer = wire.getresponse()
-            told = answer.read()
+            connection.request(method, f"/api/v1{path}", body=content, headers=headers)
+            response = connection.getresponse()
+            raw = response.read()
         except OSError as error:
             raise LaunchError(f"The panel does not answer: {error}") from error
         finally:
-            wire.close()
-        found = parse_body(told)
-        if answer.status >= http.HTTPStatus.BAD_REQUEST:
-            raise ProblemError(answer.status, found)
+            connection.close()
+        found = parse_body(raw)
+        if response.status >= http.HTTPStatus.BAD_REQUEST:
+            raise ProblemError(response.status, found)
         return found
 
 

@@ -44,7 +44,7 @@ class Launcher:
     def __init__(self) -> None:
         self.home = homes.from_environment()
         self.bind = env.text("ETCDPANEL_BIND", default="127.0.0.1")
-        self.port = env.integer("ETCDPANEL_PORT", default=8000, least=1, most=65535)
+        self.port = env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535)
         self.address = listener.local_url(self.bind, self.port)
         self.lock = HomeLock(self.home, self.address)
         stop_leftovers(self.home)
@@ -80,12 +80,14 @@ class Launcher:
         # Its port was taken meanwhile, or it cannot read what it kept: only doorbells,
         # and the sweep needs none.
         self.supervisor.children["broker"].kill()
-        away = broker.quarantine_data(self.home)
+        moved_to = broker.quarantine_data(self.home)
         self.supervisor.start(parts.broker_spec(self.home))
         if not self.wait_for_broker():
             raise self.startup_error("broker", "The embedded broker did not start.")
-        if away is not None:
-            print_error(f"The broker could not read its file; it was moved to {away}.")
+        if moved_to is not None:
+            print_error(
+                f"The broker could not read its file; it was moved to {moved_to}."
+            )
 
     def wait_for_broker(self) -> bool:
         with ReadinessCheck(self.wake, lambda: broker.is_ready(self.home)) as ready:
@@ -116,10 +118,10 @@ class Launcher:
         if self.wake.stop_requests:
             raise LaunchError("Stopped before the panel was up.")
 
-    def startup_error(self, name: str, sentence: str) -> LaunchError:
+    def startup_error(self, name: str, message: str) -> LaunchError:
         log = self.supervisor.children[name].spec.log
         return LaunchError(
-            f"{sentence} Last lines of {log}:",
+            f"{message} Last lines of {log}:",
             code=EXIT_NOT_READY,
             evidence=last_lines(log, 15),
         )
@@ -132,32 +134,32 @@ class Launcher:
 
 def run(report_to: int | None = None) -> None:
     """In the foreground; with `report_to`, for another process that waits for it."""
-    launch = Launcher()
+    launcher = Launcher()
     try:
-        started = launch.start()
+        info = launcher.start()
         if report_to is None:
-            print_banner(started, launch)
+            print_banner(info, launcher)
         else:
-            send_startup_info(started, report_to)
-        launch.supervisor.run_forever()
+            send_startup_info(info, report_to)
+        launcher.supervisor.run_forever()
     finally:
-        launch.stop()
+        launcher.stop()
     say("The panel has stopped. Members keep running.")
 
 
-def send_startup_info(started: StartupInfo, descriptor: int) -> None:
+def send_startup_info(info: StartupInfo, descriptor: int) -> None:
     """The password goes through a pipe, for logs are kept."""
     with os.fdopen(descriptor, "w", encoding="utf-8") as pipe:
-        json.dump(asdict(started), pipe)
+        json.dump(asdict(info), pipe)
 
 
-def print_banner(started: StartupInfo, launch: Launcher) -> None:
-    say(f"\netcdpanel answers at {started.address}")
-    print_login(asdict(started))
-    print_home(launch.home)
-    if launch.bind not in LOOPBACK:
+def print_banner(info: StartupInfo, launcher: Launcher) -> None:
+    say(f"\netcdpanel answers at {info.address}")
+    print_login(asdict(info))
+    print_home(launcher.home)
+    if launcher.bind not in LOOPBACK:
         say(
-            f"  It listens on {launch.bind} without TLS: others on the network can read"
+            f"  It listens on {launcher.bind} without TLS: others on the network can read"
         )
         say("  the login. Safer: ETCDPANEL_BIND=127.0.0.1 and the ssh line above.")
     say("Ctrl-C stops the panel; members keep running.\n")
@@ -167,15 +169,15 @@ def print_home(home: Home) -> None:
     say(f"  home   {home.path} (logs in {home.logs})")
 
 
-def print_login(started: dict[str, Any]) -> None:
+def print_login(info: dict[str, Any]) -> None:
     """A generated password is told once: only a digest of it is kept."""
-    if started["password"]:
-        say(f"  login  {started['user']} / {started['password']}  (shown only now)")
-    elif started["user"]:
-        say(f"  login  {started['user']}, with ETCDPANEL_ADMIN_PASSWORD")
+    if info["password"]:
+        say(f"  login  {info['user']} / {info['password']}  (shown only now)")
+    elif info["user"]:
+        say(f"  login  {info['user']}, with ETCDPANEL_ADMIN_PASSWORD")
     else:
         say(
             f"  login  as before. Forgotten? {format_invocation('changepassword admin')}"
         )
-    if started["tunnel"]:
-        say(f"  from another machine:  {started['tunnel']}")
+    if info["tunnel"]:
+        say(f"  from another machine:  {info['tunnel']}")

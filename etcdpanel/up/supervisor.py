@@ -28,8 +28,8 @@ class Supervisor:
         self.unsupervised: set[str] = set()
         self.is_recorded = True
 
-    def start(self, part: ProcessSpec) -> None:
-        child = self.children[part.name] = ChildProcess(part)
+    def start(self, spec: ProcessSpec) -> None:
+        child = self.children[spec.name] = ChildProcess(spec)
         child.start()
         self.record_children()
 
@@ -49,14 +49,14 @@ class Supervisor:
         else:
             self.is_recorded = True
 
-    def run_until(self, happened: Callable[[], bool], seconds: float) -> bool:
+    def run_until(self, condition: Callable[[], bool], seconds: float) -> bool:
         """Keep them up until that happens, the time is over or one asks to stop."""
-        end = time.monotonic() + seconds
-        while not self.wake.stop_requests and not happened():
-            left = end - time.monotonic()
-            if left <= 0:
+        deadline = time.monotonic() + seconds
+        while not self.wake.stop_requests and not condition():
+            remaining = deadline - time.monotonic()
+            if remaining <= 0:
                 return False
-            self.wake.wait(min(left, self.check_children()))
+            self.wake.wait(min(remaining, self.check_children()))
         return not self.wake.stop_requests
 
     def run_forever(self) -> None:
@@ -67,8 +67,8 @@ class Supervisor:
         pause = CHECK_SECONDS
         watched = [c for n, c in self.children.items() if n not in self.unsupervised]
         for child in watched:
-            if sentence := child.poll_exit():
-                self.report_exit(child, sentence)
+            if message := child.poll_exit():
+                self.report_exit(child, message)
             pause = min(pause, self.restart_if_due(child))
             rotate_log(child.spec.log)
         self.restart_stuck_worker()
@@ -80,18 +80,18 @@ class Supervisor:
     def restart_if_due(self, child: ChildProcess) -> float:
         if child.process is not None:
             return CHECK_SECONDS
-        left = child.restart_at - time.monotonic()
-        if left > 0:
-            return left
+        remaining = child.restart_at - time.monotonic()
+        if remaining > 0:
+            return remaining
         child.start()
         self.record_children()
         return CHECK_SECONDS
 
     @staticmethod
-    def report_exit(child: ChildProcess, sentence: str) -> None:
+    def report_exit(child: ChildProcess, message: str) -> None:
         log = child.spec.log
         last = "".join(f"\n  | {line[:160]}" for line in last_lines(log, 3))
-        print_error(f"{child.spec.name} {sentence}. Log: {log}{last}")
+        print_error(f"{child.spec.name} {message}. Log: {log}{last}")
 
     def restart_stuck_worker(self) -> None:
         """One that lives but takes no message; the sweep comes every 5 s."""
@@ -119,23 +119,23 @@ class Supervisor:
 
         Asked once more, for instance by a second Ctrl-C, it stops waiting.
         """
-        patience = max(self.wake.stop_requests, 1)
+        stop_requests = max(self.wake.stop_requests, 1)
         for name in records.STOP_ORDER:
             if name in self.children:
-                self.stop_one(self.children[name], patience)
+                self.stop_one(self.children[name], stop_requests)
             after.get(name, lambda: None)()
         records.clear(self.home)
 
-    def stop_one(self, child: ChildProcess, patience: int) -> None:
+    def stop_one(self, child: ChildProcess, stop_requests: int) -> None:
         if child.process is None:
             return
         child.process.terminate()
-        end = time.monotonic() + child.spec.stop_seconds
-        while child.process.poll() is None and self.wake.stop_requests <= patience:
-            left = end - time.monotonic()
-            if left <= 0:
+        deadline = time.monotonic() + child.spec.stop_seconds
+        while child.process.poll() is None and self.wake.stop_requests <= stop_requests:
+            remaining = deadline - time.monotonic()
+            if remaining <= 0:
                 break
-            self.wake.wait(left)
+            self.wake.wait(remaining)
         child.kill()
 
 
@@ -149,8 +149,8 @@ class HeartbeatMonitor:
         self.changed_at = time.monotonic()
 
     def seconds_idle(self, *, since: float) -> float:
-        found = self.path.stat().st_mtime if self.path.exists() else None
+        mtime = self.path.stat().st_mtime if self.path.exists() else None
         now = time.monotonic()
-        if found != self.last_mtime:
-            self.last_mtime, self.changed_at = found, now
+        if mtime != self.last_mtime:
+            self.last_mtime, self.changed_at = mtime, now
         return now - max(self.changed_at, since)

@@ -47,7 +47,7 @@ HELPERS = {
 
 @pytest.fixture
 def looker(ann):
-    set_viewer(ann, looks=True)
+    set_viewer(ann, viewer=True)
     return ann
 
 
@@ -110,7 +110,7 @@ def test_a_user_without_a_restriction_may_change(ann):
 
 def test_a_restriction_comes_and_goes(looker):
     assert role_of(looker) == UserRole.VIEWER
-    set_viewer(looker, looks=False)
+    set_viewer(looker, viewer=False)
     assert role_of(looker) == UserRole.OPERATOR
 
 

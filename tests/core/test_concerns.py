@@ -129,7 +129,7 @@ def test_data_that_went_back_are_a_threat_with_both_revisions():
         fell_at="2026-03-01T14:05:02.1+00:00",
     )
     (found,) = find_health_issues(
-        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, reached=fell
+        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, watermark=fell
     )
     assert (found.code, found.is_threat) == ("data_anew", True)
     assert str(found.what) == (
@@ -138,7 +138,7 @@ def test_data_that_went_back_are_a_threat_with_both_revisions():
     )
     accepted = fell.accepted()
     assert not find_health_issues(
-        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, reached=accepted
+        SPEC, CheckedReports(reports=reports(SPEC)), KNOWN, watermark=accepted
     )
 
 

@@ -9,13 +9,15 @@ from tests.core.test_concerns import each
 
 
 def told(*, has_login=False, is_lost=False, **said):
-    (found,) = find_auth_issues(each(**said), has_login=has_login, is_lost=is_lost)
+    (found,) = find_auth_issues(
+        each(**said), has_login=has_login, is_undecryptable=is_lost
+    )
     assert not found.is_threat
     return found
 
 
 def test_without_authentication_there_is_nothing_to_say():
-    assert not [*find_auth_issues(each(), has_login=True, is_lost=False)]
+    assert not [*find_auth_issues(each(), has_login=True, is_undecryptable=False)]
 
 
 @pytest.mark.parametrize("is_let_in", [True, False])

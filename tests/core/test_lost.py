@@ -28,6 +28,9 @@ def test_the_cure_depends_on_the_other_members(voters, serving, lost, cure):
 
 def test_a_start_is_promised_only_where_the_panel_may_start():
     assert (
-        str(describe_next_start(hands_off=False)) == "The panel then starts the member."
+        str(describe_next_start(is_repair_paused=False))
+        == "The panel then starts the member."
     )
-    assert "Automatic repair is paused" in str(describe_next_start(hands_off=True))
+    assert "Automatic repair is paused" in str(
+        describe_next_start(is_repair_paused=True)
+    )

@@ -31,7 +31,7 @@ class Greet(StepHandler):
     def __init__(self):
         self.greeted = []
 
-    def evaluate(self, job, seen):
+    def evaluate(self, job, observed):
         self.greeted.append(job.member.name)
         return Done(message=say("{name} said hello", name=job.member.name))
 

@@ -37,10 +37,14 @@ def test_one_row_one_planner_one_handler(
         def observe(self, job):
             return job.member.name in rung
 
-        def evaluate(self, job, seen):
-            return Done(message=say("{name} is awake", name=seen)) if seen else None
+        def evaluate(self, job, observed):
+            return (
+                Done(message=say("{name} is awake", name=observed))
+                if observed
+                else None
+            )
 
-        def apply(self, job, seen):
+        def apply(self, job, observed):
             rung.append(job.member.name)
 
     rules = OperationRules(

@@ -72,7 +72,7 @@ def test_a_member_that_falls_silent_is_not_waited_for(site_with, tmp_path):
     for number in range(40):  # more than gRPC takes ahead
         put(endpoint, f"large-{number}", "x" * MIB)
     folder = SnapshotFolder(tmp_path / "kept")
-    pieces = EtcdSnapshots(endpoint, silent_seconds=1.0).copy(lambda: False)
+    pieces = EtcdSnapshots(endpoint, stall_seconds=1.0).copy(lambda: False)
     pid = pid_of(site, site.spec.members[0])
 
     def until_silent():

@@ -132,20 +132,20 @@ def test_a_number_is_one_and_in_its_range(monkeypatch, value):
     monkeypatch.setenv("ETCDPANEL_PORT", value)
 
     with pytest.raises(ImproperlyConfigured, match="from 1 to 65535"):
-        env.integer("ETCDPANEL_PORT", default=8000, least=1, most=65535)
+        env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535)
 
 
 def test_an_empty_variable_counts_as_unset(monkeypatch):
     monkeypatch.setenv("ETCDPANEL_PORT", "")
 
-    assert env.integer("ETCDPANEL_PORT", default=8000, least=1, most=65535) == 8000
+    assert env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535) == 8000
 
 
 def test_a_word_is_one_of_those_offered(monkeypatch):
     monkeypatch.setenv("ETCDPANEL_LOG_LEVEL", "LOUD")
 
     with pytest.raises(ImproperlyConfigured, match="one of INFO, ERROR, not 'LOUD'"):
-        env.choice("ETCDPANEL_LOG_LEVEL", default="INFO", among=("INFO", "ERROR"))
+        env.choice("ETCDPANEL_LOG_LEVEL", default="INFO", choices=("INFO", "ERROR"))
 
 
 def test_an_address_may_be_none_and_is_else_one_of_the_web(monkeypatch):

@@ -24,8 +24,8 @@ class Element:
     def __getitem__(self, name):
         return self.attributes[name]
 
-    def get(self, name, otherwise=""):
-        return self.attributes.get(name, otherwise)
+    def get(self, name, default=""):
+        return self.attributes.get(name, default)
 
     def has(self, name):
         return name in self.attributes

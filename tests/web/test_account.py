@@ -37,7 +37,7 @@ def test_it_leads_to_all_that_one_can_set(visitor):
 
 
 def test_the_role_is_told(visitor, ann):
-    set_viewer(ann, looks=True)
+    set_viewer(ann, viewer=True)
     assert "Viewer" in visitor.get("/account/").text
 
 
@@ -116,7 +116,7 @@ def test_a_token_may_do_what_its_user_may(ann):
     client = program(actions.create_token("ann", "ci"))
     ask = {"path": "/api/v1/clusters/a/", "data": {"hands_off": True}}
     assert client.patch(**ask, content_type="application/json").status_code == 404
-    set_viewer(ann, looks=True)
+    set_viewer(ann, viewer=True)
     assert client.patch(**ask, content_type="application/json").status_code == 403
     assert client.get(LIST).status_code == 200
 

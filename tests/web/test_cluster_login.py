@@ -45,7 +45,9 @@ def refused(code, text, *, is_away=False):
 
 def observe(cluster, **said):
     has_login = "is_authenticated" in said
-    notes = tuple(find_auth_issues(each(**said), has_login=has_login, is_lost=False))
+    notes = tuple(
+        find_auth_issues(each(**said), has_login=has_login, is_undecryptable=False)
+    )
     judged = summarize_health(builders.members_now(["started"] * 3, 3), notes)
     assert judged.state == ClusterState.HEALTHY
     Observation.keep(judged.state, judged.as_json(), cluster=cluster)

@@ -179,7 +179,7 @@ def test_a_long_image_reference_is_not_truncated(visitor, demo):
     ("page_name", "shown"), [("resize", "3 → 5"), ("upgrade", "3.6.17 → 3.7.4")]
 )
 def test_a_viewer_gets_the_preview_but_cannot_run_it(visitor, demo, page_name, shown):
-    set_viewer(visitor.user, looks=True)
+    set_viewer(visitor.user, viewer=True)
     path = f"{DEMO}{page_name}/"
     assert visitor.get(DEMO).root.all("a", href=path)
     page = submit(visitor, visitor.get(path), path, {"intent": "plan"})

@@ -13,7 +13,7 @@ MAY_SEND = ("/i18n/", "/theme/", "/accounts/", "/account/")
 
 @pytest.fixture
 def looker(ann):
-    set_viewer(ann, looks=True)
+    set_viewer(ann, viewer=True)
     return Visitor(ann)
 
 

@@ -106,14 +106,16 @@ class ChangeBody(ContainerBody):
             )
         extra = sorted(attrs.keys() & {"accept", "confirm"})
         if extra and not attrs.keys() & MEMBER_SETTING_FIELDS:
-            lone = ErrorDetail(str(_("Only together with options.")), "without_options")
-            raise ValidationError({name: [lone] for name in extra})
-        asked = sorted(attrs.keys() & MEMBER_SETTING_FIELDS)
-        if asked and attrs.keys() & _AUTOMATION_FIELDS:
-            alone = ErrorDetail(
+            without_options = ErrorDetail(
+                str(_("Only together with options.")), "without_options"
+            )
+            raise ValidationError({name: [without_options] for name in extra})
+        member_fields = sorted(attrs.keys() & MEMBER_SETTING_FIELDS)
+        if member_fields and attrs.keys() & _AUTOMATION_FIELDS:
+            not_alone = ErrorDetail(
                 str(_("Change the options in a request of their own.")), "not_alone"
             )
-            raise ValidationError({name: [alone] for name in asked})
+            raise ValidationError({name: [not_alone] for name in member_fields})
         return attrs
 
 

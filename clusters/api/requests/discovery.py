@@ -49,9 +49,9 @@ class StoreBody(StrictSerializer):
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
         given = {name for name, value in self.initial_data.items() if value}
-        wrong = dict(_mixed_field_errors(given))
-        if wrong:
-            raise serializers.ValidationError(wrong)
+        errors = dict(_mixed_field_errors(given))
+        if errors:
+            raise serializers.ValidationError(errors)
         return attrs
 
     def as_request(self) -> StoreRequest:

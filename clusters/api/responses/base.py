@@ -11,16 +11,16 @@ class Answer(serializers.Serializer[Any]):
     """One view of `clusters.queries`."""
 
 
-def serialize(answer: type[Answer], view: object) -> dict[str, Any]:
+def serialize(serializer: type[Answer], view: object) -> dict[str, Any]:
     """One view, as JSON has it."""
-    return dict(answer(view).data)
+    return dict(serializer(view).data)
 
 
 def serialize_many(
-    answer: type[Answer], views: Iterable[object]
+    serializer: type[Answer], views: Iterable[object]
 ) -> list[dict[str, Any]]:
     """Many views, as JSON has them."""
-    return list(answer(list(views), many=True).data)
+    return list(serializer(list(views), many=True).data)
 
 
 class FoundAnswer(Answer):

@@ -118,12 +118,12 @@ class Cluster(ClusterApiView):
                 changes.pop("options", {}),
                 pop_container_settings(changes),
             )
-            wish = ChangeRequest(
+            change_request = ChangeRequest(
                 kind=OperationKind.CONFIGURE, options=options, container=container
             )
             actor = self.get_actor(idempotency_key(request))
             return accepted_response(
-                actions.change_members(actor, name, wish, **changes)
+                actions.change_members(actor, name, change_request, **changes)
             )
         generation = changes.pop("generation", None)
         actions.change_cluster(self.get_actor(), name, changes, generation)
@@ -137,8 +137,8 @@ class Cluster(ClusterApiView):
     )
     def delete(self, request: Request, name: str) -> Response:
         query = parse_query(request, DeleteQuery)
-        asker = self.get_actor(idempotency_key(request))
-        return accepted_response(actions.delete_cluster(asker, name, **query))
+        actor = self.get_actor(idempotency_key(request))
+        return accepted_response(actions.delete_cluster(actor, name, **query))
 
 
 class Space(ClusterApiView):

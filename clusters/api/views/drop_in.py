@@ -107,11 +107,11 @@ class NewDiscoveryUrl(ApiView):
 
     def handle_exception(self, exc: Exception) -> Response:
         """A sentence and what to do, like everything here without any dress."""
-        answer = super().handle_exception(exc)
-        words = filter(None, [answer.data["detail"], answer.data["advice"]])
-        answer.data = " ".join(words) + "\n"
-        answer.content_type = None
-        return answer
+        response = super().handle_exception(exc)
+        parts = filter(None, [response.data["detail"], response.data["advice"]])
+        response.data = " ".join(parts) + "\n"
+        response.content_type = None
+        return response
 
     def _new(self, request: Request, given: Mapping[str, str]) -> Response:
         user = request.user if request.user.is_authenticated else None
@@ -120,8 +120,8 @@ class NewDiscoveryUrl(ApiView):
         stores = _stores_available_to(user)
         query = NewQuery(data={name: value for name, value in given.items() if value})
         query.is_valid(raise_exception=True)
-        if wrong := validate_request_host(request):
-            raise exceptions.ValidationError({"Host": [translate(wrong)]})
+        if problem := validate_request_host(request):
+            raise exceptions.ValidationError({"Host": [translate(problem)]})
         token = actions.new_token(
             Actor(user=user, via=Via.REST),
             size=query.validated_data["size"],

@@ -160,7 +160,7 @@ class Retry(ApiView):
     )
     def post(self, request: Request, operation_id: uuid.UUID) -> Response:
         snapshot = parse_query(request, RetryQuery)["snapshot"]
-        asker = self.get_actor(idempotency_key(request))
+        actor = self.get_actor(idempotency_key(request))
         return accepted_response(
-            actions.retry_operation(asker, operation_id, snapshot=snapshot)
+            actions.retry_operation(actor, operation_id, snapshot=snapshot)
         )

@@ -29,8 +29,8 @@ class Destinations(ApiView):
     )
     def get(self, request: Request) -> Response:
         parse_query(request, NoQuery)
-        places = serialize_many(PlaceAnswer, queries.destination_list())
-        return page_response(request, places, after=None)
+        destinations = serialize_many(PlaceAnswer, queries.destination_list())
+        return page_response(request, destinations, after=None)
 
     @extend_schema(
         operation_id="add_destination",
@@ -46,11 +46,11 @@ class Destinations(ApiView):
         parse_query(request, NoQuery)
         body = PlaceBody(data=request.data)
         body.is_valid(raise_exception=True)
-        place = actions.add_destination(self.get_actor(), body.as_request())
+        destination = actions.add_destination(self.get_actor(), body.as_request())
         return Response(
-            serialize(PlaceAnswer, queries.destination_row(place.name)),
+            serialize(PlaceAnswer, queries.destination_row(destination.name)),
             status.HTTP_201_CREATED,
-            headers={"Location": reverse("api:place", args=[place.name])},
+            headers={"Location": reverse("api:place", args=[destination.name])},
         )
 
 

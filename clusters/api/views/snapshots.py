@@ -77,8 +77,8 @@ class ClusterSnapshots(ClusterApiView):
     )
     def post(self, request: Request, name: str) -> Response:
         parse_query(request, NoQuery)
-        asker = self.get_actor(idempotency_key(request))
-        return accepted_response(actions.take_snapshot(asker, name))
+        actor = self.get_actor(idempotency_key(request))
+        return accepted_response(actions.take_snapshot(actor, name))
 
 
 class Schedule(ClusterApiView):
@@ -173,8 +173,8 @@ class Verify(ApiView):
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
         parse_query(request, NoQuery)
-        asker = self.get_actor(idempotency_key(request))
-        return accepted_response(actions.verify_snapshot(asker, snapshot_id))
+        actor = self.get_actor(idempotency_key(request))
+        return accepted_response(actions.verify_snapshot(actor, snapshot_id))
 
 
 class Restore(ApiView):
@@ -193,19 +193,19 @@ class Restore(ApiView):
         parse_query(request, NoQuery)
         body = RestoreBody(data=request.data)
         body.is_valid(raise_exception=True)
-        how = body.validated_data
-        asker = self.get_actor(idempotency_key(request))
+        params = body.validated_data
+        actor = self.get_actor(idempotency_key(request))
         settings = body.new_cluster_settings()
-        if how["in_place"]:
+        if params["in_place"]:
             names = ("confirm", "raise_revision", "accept")
-            chosen = {name: how[name] for name in names}
+            chosen = {name: params[name] for name in names}
             return accepted_response(
-                actions.restore_in_place(asker, snapshot_id, **chosen)
+                actions.restore_in_place(actor, snapshot_id, **chosen)
             )
-        chosen = {name: how[name] for name in ("hosts", "accept")}
+        chosen = {name: params[name] for name in ("hosts", "accept")}
         return accepted_response(
             actions.restore_as_new(
-                asker, snapshot_id, how["name"], settings=settings, **chosen
+                actor, snapshot_id, params["name"], settings=settings, **chosen
             )
         )
 
@@ -224,9 +224,9 @@ class UndoRestore(ClusterApiView):
         parse_query(request, NoQuery)
         body = UndoBody(data=request.data)
         body.is_valid(raise_exception=True)
-        asker = self.get_actor(idempotency_key(request))
+        actor = self.get_actor(idempotency_key(request))
         return accepted_response(
-            actions.undo_restore(asker, name, **body.validated_data)
+            actions.undo_restore(actor, name, **body.validated_data)
         )
 
 
@@ -246,9 +246,9 @@ class Recover(ClusterApiView):
         parse_query(request, NoQuery)
         body = RecoverBody(data=request.data)
         body.is_valid(raise_exception=True)
-        asker = self.get_actor(idempotency_key(request))
+        actor = self.get_actor(idempotency_key(request))
         return accepted_response(
-            actions.recover_cluster(asker, name, **body.validated_data)
+            actions.recover_cluster(actor, name, **body.validated_data)
         )
 
 
@@ -285,5 +285,5 @@ class Download(ApiView):
 async def _read_chunks(found: SnapshotFile) -> AsyncIterator[bytes]:
     """Piece by piece: Django would read an ordinary iterator to its end first."""
     with await asyncio.to_thread(found.path.open, "rb") as file:
-        while piece := await asyncio.to_thread(file.read, _CHUNK_BYTES):
-            yield piece
+        while chunk := await asyncio.to_thread(file.read, _CHUNK_BYTES):
+            yield chunk

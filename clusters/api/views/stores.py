@@ -60,11 +60,11 @@ class Stores(ApiView):
         key = idempotency_key(request)
         body = StoreBody(data=request.data)
         body.is_valid(raise_exception=True)
-        wanted = body.as_request()
-        if not wanted.is_external:
-            operation = actions.create_managed_store(self.get_actor(key), wanted)
+        store_request = body.as_request()
+        if not store_request.is_external:
+            operation = actions.create_managed_store(self.get_actor(key), store_request)
             return accepted_response(operation)
-        store = actions.add_external_store(self.get_actor(), wanted)
+        store = actions.add_external_store(self.get_actor(), store_request)
         return Response(
             serialize(StoreAnswer, queries.store_page(store.name)),
             status.HTTP_201_CREATED,

@@ -93,11 +93,11 @@ class Export(ClusterApiView):
         },
     )
     def get(self, request: Request, name: str) -> HttpResponseBase:
-        made = export_cluster(name, parse_query(request, ExportQuery)["format"])
+        exported = export_cluster(name, parse_query(request, ExportQuery)["format"])
         if isinstance(request.accepted_renderer, JSONRenderer):
-            body = {"format": made.format, "files": dict(made.files)}
+            body = {"format": exported.format, "files": dict(exported.files)}
             return Response(serialize(FilesAnswer, body))
-        return _download_response(name, made)
+        return _download_response(name, exported)
 
 
 class Import(ApiView):
@@ -128,18 +128,22 @@ class Import(ApiView):
 
     def _dry_run(self, view: ImportView, accept: tuple[str, ...]) -> dict[str, Any]:
         """Everything that was understood, also when it can not be created so."""
-        problems, preview, wanted = view.problems, None, view.request
-        if wanted is not None:
-            wanted = replace(wanted, accept=(*wanted.accept, *accept))
+        problems, preview, cluster_request = view.problems, None, view.request
+        if cluster_request is not None:
+            cluster_request = replace(
+                cluster_request, accept=(*cluster_request.accept, *accept)
+            )
             try:
-                preview = queries.preview_cluster(wanted)
-                wanted = replace(wanted, hosts=wanted.hosts or preview.spec.hosts)
+                preview = queries.preview_cluster(cluster_request)
+                cluster_request = replace(
+                    cluster_request, hosts=cluster_request.hosts or preview.spec.hosts
+                )
             except SpecError as error:
                 problems = (*problems, *error.problems)
         return {
             **serialize(ImportAnswer, view),
             "problems": group_by_field(problems),
-            "request": wanted and _request_body(wanted),
+            "request": cluster_request and _request_body(cluster_request),
             "plan": preview and serialize(PlanAnswer, preview),
             "check": preview and self._start_check(preview),
         }
@@ -155,20 +159,24 @@ def _request_body(request: ClusterRequest) -> dict[str, Any]:
     return {k: v for k, v in request.as_json().items() if k not in _STORE_ONLY_FIELDS}
 
 
-def _download_response(name: str, made: Exported) -> HttpResponse:
-    if len(made.files) == 1:
-        ((file, text),) = made.files
-        content, media = text.encode(), f"{made.media}; charset=utf-8"
+def _download_response(name: str, exported: Exported) -> HttpResponse:
+    if len(exported.files) == 1:
+        ((file, text),) = exported.files
+        content, media = text.encode(), f"{exported.media}; charset=utf-8"
     else:
-        file, content, media = f"{name}-{made.format}.zip", _zip_files(made), ZIP
+        file, content, media = (
+            f"{name}-{exported.format}.zip",
+            _zip_files(exported),
+            ZIP,
+        )
     headers = {"Content-Disposition": f'attachment; filename="{file}"'}
     return HttpResponse(content, content_type=media, headers=headers)
 
 
-def _zip_files(made: Exported) -> bytes:
-    packed = io.BytesIO()
-    with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
-        for file, text in made.files:
+def _zip_files(exported: Exported) -> bytes:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
+        for file, text in exported.files:
             # Without the time, so that the same cluster gives the same bytes.
             archive.writestr(zipfile.ZipInfo(file), text)
-    return packed.getvalue()
+    return buffer.getvalue()

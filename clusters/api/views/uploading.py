@@ -55,8 +55,8 @@ class Snapshots(snapshots.Snapshots):
         name = query["name"]
         size = int(request.META.get("CONTENT_LENGTH") or 0)
         with actions.upload_snapshot(self.get_actor(), name=name, size=size) as upload:
-            while piece := request.read(_CHUNK_BYTES):
-                upload.write(piece)
+            while chunk := request.read(_CHUNK_BYTES):
+                upload.write(chunk)
             row = upload.keep(accept=[query["accept"]] if "accept" in query else [])
-        answer = serialize(SnapshotAnswer, queries.snapshot_row(row.pk))
-        return Response(answer, status=status.HTTP_201_CREATED)
+        body = serialize(SnapshotAnswer, queries.snapshot_row(row.pk))
+        return Response(body, status=status.HTTP_201_CREATED)

@@ -22,7 +22,7 @@ Bodies = Mapping[str, Mapping[str, object]]
 
 def note_addresses(
     members: Sequence[Peer],
-    meeting: BootstrapSettings,
+    bootstrap: BootstrapSettings,
     ports: Ports,
     notes: ImportNotes,
 ) -> None:
@@ -30,9 +30,9 @@ def note_addresses(
     these will not be the file's."""
     for index, peer in enumerate(members):
         service = peer.service
-        host = host_name(peer, meeting)
+        host = host_name(peer, bootstrap)
         if notes.capabilities.networks:
-            _note_names(peer, host, meeting, notes)
+            _note_names(peer, host, bootstrap, notes)
         if not peer.is_proxy:
             listed = read_peers(service.settings.get("initial_cluster"))
             old = listed.get(peer.written) or urls_of(
@@ -51,16 +51,16 @@ def note_addresses(
             notes.note_changed(service.name, "--advertise-client-urls", text)
 
 
-def host_name(peer: Peer, meeting: BootstrapSettings) -> str:
+def host_name(peer: Peer, bootstrap: BootstrapSettings) -> str:
     """By which the others find it on their network."""
-    if meeting.mode == BootstrapMode.DNS_SRV:
-        return f"{peer.name}.{meeting.discovery.domain}"
+    if bootstrap.mode == BootstrapMode.DNS_SRV:
+        return f"{peer.name}.{bootstrap.discovery.domain}"
     return peer.name
 
 
 def read_aliases(
     members: Sequence[Peer],
-    meeting: BootstrapSettings,
+    bootstrap: BootstrapSettings,
     cluster: str,
     bodies: Bodies,
     notes: ImportNotes,
@@ -71,24 +71,25 @@ def read_aliases(
     found = {}
     for peer in members:
         service = peer.service
-        own = {peer.name, host_name(peer, meeting), instance_name(cluster, peer.name)}
+        own = {peer.name, host_name(peer, bootstrap), instance_name(cluster, peer.name)}
         written = {*service.names, *_link_aliases(service.name, bodies)}
         known = sorted(name for name in written if name.lower() not in own)
         others = get_default_names((p.name for p in members if p != peer), cluster)
-        lost = [name for name in known if name.lower() in others]
+        taken = [name for name in known if name.lower() in others]
         free = (name for name in known if name.lower() not in others)
-        kept = [name for name in free if is_alias(name)][:MAX_ALIASES]
-        for name in lost:
+        aliases = [name for name in free if is_alias(name)][:MAX_ALIASES]
+        for name in taken:
             text = say(
                 "{name} is now the name of another member.", name=quote_value(name)
             )
             notes.note_changed(service.name, "", text)
-        if kept:
+        if aliases:
             text = say(
-                "Other containers can also reach it as {names}.", names=", ".join(kept)
+                "Other containers can also reach it as {names}.",
+                names=", ".join(aliases),
             )
             notes.note_imported(service.name, "", text)
-            found[peer.name] = tuple(kept)
+            found[peer.name] = tuple(aliases)
     return found
 
 
@@ -101,10 +102,10 @@ def _link_aliases(service: str, bodies: Bodies) -> set[str]:
 
 
 def _note_names(
-    peer: Peer, host: str, meeting: BootstrapSettings, notes: ImportNotes
+    peer: Peer, host: str, bootstrap: BootstrapSettings, notes: ImportNotes
 ) -> None:
     service = peer.service
-    if meeting.mode != BootstrapMode.DNS_SRV and service.name_servers:
+    if bootstrap.mode != BootstrapMode.DNS_SRV and service.name_servers:
         notes.ignore(service.name, "dns")
     if service.host_name not in {"", host}:
         text = say("Its hostname is {name}.", name=host)

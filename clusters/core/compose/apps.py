@@ -63,24 +63,24 @@ class ClientServices:
 
     def _must_join(self, name: str, body: Mapping[str, object]) -> bool:
         sharing = self._shared_network_advice(body)
-        asked = self.finder.find(body)
-        if asked is None and self._shares_network(body):
-            asked = self.finder.guess(body)
+        reference = self.finder.find(body)
+        if reference is None and self._shares_network(body):
+            reference = self.finder.guess(body)
         if sharing is not None:
-            way, must_join = sharing, False
-        elif asked is not None:
-            way, must_join = self._connection_advice(body, asked)
+            advice, must_join = sharing, False
+        elif reference is not None:
+            advice, must_join = self._connection_advice(body, reference)
         else:
             note_left_out([name], self.notes)
             return False
-        text = say("{left_out} {way}", left_out=_LEFT_OUT, way=way)
+        text = say("{left_out} {way}", left_out=_LEFT_OUT, way=advice)
         self.notes.note_changed(name, "", text)
         if must_join and body.get("network_mode"):
             text = say("Remove it: a service has either a mode or networks.")
             self.notes.note_changed(name, "network_mode", text)
         self._note_dependencies(name, body)
-        if asked is not None and sharing is None:
-            self._note_port(name, asked)
+        if reference is not None and sharing is None:
+            self._note_port(name, reference)
         return must_join
 
     def _shares_network(self, body: Mapping[str, object]) -> bool:
@@ -91,8 +91,8 @@ class ClientServices:
             external_network_name(key, self.document) or key
             for key in service_network_keys(body)
         }
-        theirs = [peer.service.networks for peer in self.members]
-        return any(own & {*(n.existing + n.own or (DEFAULT,))} for n in theirs)
+        member_networks = [peer.service.networks for peer in self.members]
+        return any(own & {*(n.existing + n.own or (DEFAULT,))} for n in member_networks)
 
     def _shared_network_advice(self, body: Mapping[str, object]) -> Text | None:
         """For a service that was in the network of a member's own container."""
@@ -108,25 +108,25 @@ class ClientServices:
         )
 
     def _connection_advice(
-        self, body: Mapping[str, object], asked: MemberReference
+        self, body: Mapping[str, object], reference: MemberReference
     ) -> tuple[Text, bool]:
         """How it reaches the cluster, and whether it has to join the network for it."""
-        way, must_join = self._direct_advice(body, asked)
-        if asked.is_certain:
-            return way, must_join
-        unsaid = say("The file does not show whether it uses etcd.")
-        return say("{unsaid} {way}", unsaid=unsaid, way=way), must_join
+        advice, must_join = self._direct_advice(body, reference)
+        if reference.is_certain:
+            return advice, must_join
+        caveat = say("The file does not show whether it uses etcd.")
+        return say("{unsaid} {way}", unsaid=caveat, way=advice), must_join
 
     def _direct_advice(
-        self, body: Mapping[str, object], asked: MemberReference
+        self, body: Mapping[str, object], reference: MemberReference
     ) -> tuple[Text, bool]:
         if not self.notes.capabilities.networks or body.get("network_mode") == "host":
             text = say(
                 "With network_mode: host it reaches the cluster at {url}.",
-                url=self._published_url(asked.peer),
+                url=self._published_url(reference.peer),
             )
             return text, False
-        url = f"http://{self._reachable_name(asked)}:{CLIENT_PORT}"
+        url = f"http://{self._reachable_name(reference)}:{CLIENT_PORT}"
         known = {
             external_network_name(key, self.document)
             for key in service_network_keys(body)
@@ -145,11 +145,11 @@ class ClientServices:
         )
         return text, True
 
-    def _reachable_name(self, asked: MemberReference) -> str:
+    def _reachable_name(self, reference: MemberReference) -> str:
         """The name that it knows, when the member still has it."""
-        aliases = self.request.member_aliases.get(asked.peer.name, ())
-        kept = asked.name.lower() in {alias.lower() for alias in aliases}
-        return asked.name if kept else asked.peer.name
+        aliases = self.request.member_aliases.get(reference.peer.name, ())
+        has_alias = reference.name.lower() in {alias.lower() for alias in aliases}
+        return reference.name if has_alias else reference.peer.name
 
     def _published_url(self, peer: Peer) -> Text | str:
         """Where the host finds the member."""
@@ -160,12 +160,15 @@ class ClientServices:
             return say("a port on {address}", address=address)
         return f"http://{address}:{ports[self.members.index(peer)]}"
 
-    def _note_port(self, name: str, asked: MemberReference) -> None:
-        if asked.port in {"", str(CLIENT_PORT)} or not self.notes.capabilities.networks:
+    def _note_port(self, name: str, reference: MemberReference) -> None:
+        if (
+            reference.port in {"", str(CLIENT_PORT)}
+            or not self.notes.capabilities.networks
+        ):
             return
         text = say(
             "It connects to port {port}, but members serve clients on {inside}.",
-            port=asked.port,
+            port=reference.port,
             inside=CLIENT_PORT,
         )
         self.notes.note_changed(name, "", text)

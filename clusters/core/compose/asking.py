@@ -62,14 +62,14 @@ class ReferenceFinder:
 
     def find(self, body: Mapping[str, object]) -> MemberReference | None:
         """The first one that it names, better with a port than without."""
-        words = [
+        strings = [
             interpolate(word).text
             for key in _REFERENCE_KEYS
             for word in _strings(body.get(key))
         ]
         found = [
             match
-            for word in words
+            for word in strings
             for match in _NAME.finditer(word)
             if match["name"].lower() in self._owners
         ]
@@ -77,9 +77,9 @@ class ReferenceFinder:
             match = min(found, key=lambda match: not match["port"])
             peer, port = self._owners[match["name"].lower()], match["port"] or ""
             return MemberReference(peer=peer, name=match["name"], port=port)
-        places = _LOCAL if body.get("network_mode") == "host" else _DOCKER_HOST
-        for place in (found for word in words for found in places.finditer(word)):
-            if owner := self._published.get(place["port"]):
+        pattern = _LOCAL if body.get("network_mode") == "host" else _DOCKER_HOST
+        for endpoint in (found for word in strings for found in pattern.finditer(word)):
+            if owner := self._published.get(endpoint["port"]):
                 return MemberReference(peer=owner, name=owner.service.name)
         if "etcd" in str(body.get("image")):  # a browser of keys is told in its window
             return MemberReference(peer=self._first, name=self._first.service.name)

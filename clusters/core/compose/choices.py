@@ -54,20 +54,20 @@ def read_options(
     members: Sequence[Peer], notes: ImportNotes
 ) -> dict[str, str | int | bool]:
     """The options that the panel knows; where members differ, the first one's."""
-    taken: dict[str, str | int | bool] = {}
+    options: dict[str, str | int | bool] = {}
     for peer in members:
         for name, written in peer.service.settings.values.items():
             option = OPTIONS.get(name)
             if option is None or not written:
                 continue
             value = parse_flag_value(option, written)
-            if taken.setdefault(name, value) != value:
+            if options.setdefault(name, value) != value:
                 text = say(
                     "{flag} is {value} here but {taken} in an earlier service. All "
                     "members share one value: {taken}.",
                     flag=option.flag,
                     value=quote_value(written),
-                    taken=quote_value(taken[name]),
+                    taken=quote_value(options[name]),
                 )
                 notes.note_changed(peer.service.name, option.flag, text)
             else:
@@ -75,7 +75,7 @@ def read_options(
                     "{flag} is {value}.", flag=option.flag, value=quote_value(written)
                 )
                 notes.note_imported(peer.service.name, option.flag, text)
-    return taken
+    return options
 
 
 def check_settings(service: Service, notes: ImportNotes) -> None:
@@ -115,8 +115,8 @@ def _reject_tls(service: Service, notes: ImportNotes) -> None:
             "TLS is not imported. To create the cluster without TLS, remove the TLS "
             "settings and change https URLs to http."
         )
-        place = ", ".join(key.removeprefix("environment: ") for key in keys)
-        notes.reject(service.name, place, "compose_tls", text)
+        location = ", ".join(key.removeprefix("environment: ") for key in keys)
+        notes.reject(service.name, location, "compose_tls", text)
 
 
 def _joins_existing(state: str) -> bool:

@@ -78,10 +78,10 @@ class _Reader:
         found = self._take(_NAME)
         name = found[1].strip() if found else ""
         if not _VALID_NAME.fullmatch(name):
-            words = say(
+            message = say(
                 "It does not have the form NAME=value that Docker Compose expects."
             )
-            self._fail(start, words)
+            self._fail(start, message)
         return name, bool(found and found[2])
 
     def _value(self, start: int) -> str:

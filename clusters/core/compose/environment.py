@@ -51,9 +51,9 @@ def apply_env_values(
     services = read_services(document, ImportNotes()) if values else {}
     if not services:  # whoever reads the document says what is wrong with it
         return ResolvedDocument(document=document, used={})
-    look_up = BoundedLookup(values, MAX_TOTAL_LENGTH)
+    lookup = BoundedLookup(values, MAX_TOTAL_LENGTH)
     try:
-        return _resolve_document(document, services, look_up, repository)
+        return _resolve_document(document, services, lookup, repository)
     except OverflowError:
         text = say("The values of its variables are too long.")
         problem = Problem(field=ENV_FILE, code="env_file_too_large", text=text)
@@ -63,15 +63,15 @@ def apply_env_values(
 def _resolve_document(
     document: Mapping[str, object],
     services: Mapping[str, Mapping[str, object]],
-    look_up: BoundedLookup,
+    lookup: BoundedLookup,
     repository: str,
 ) -> ResolvedDocument:
-    fillings = {name: _Interpolator(look_up) for name in services}
+    interpolators = {name: _Interpolator(lookup) for name in services}
     bodies = {
-        name: fillings[name].interpolate_service(body)
+        name: interpolators[name].interpolate_service(body)
         for name, body in services.items()
     }
-    ours = _with_extends_relatives(
+    etcd_names = _with_extends_relatives(
         {
             n
             for n, b in bodies.items()
@@ -79,21 +79,27 @@ def _resolve_document(
         },
         bodies,
     )
-    whole = {name: fillings[name].with_env_file(bodies[name]) for name in ours}
-    used = {key: value for name in ours for key, value in fillings[name].used.items()}
+    resolved = {
+        name: interpolators[name].with_env_file(bodies[name]) for name in etcd_names
+    }
+    used = {
+        key: value
+        for name in etcd_names
+        for key, value in interpolators[name].used.items()
+    }
     written = document["services"]
     others = written if isinstance(written, Mapping) else {}
-    filled = {**others, **whole}
-    networks = _Interpolator(look_up)
+    filled = {**others, **resolved}
+    networks = _Interpolator(lookup)
     found = {**document, "services": filled}
-    if ours and "networks" in document:
+    if etcd_names and "networks" in document:
         found["networks"] = networks.value(document["networks"])
         used |= networks.used
     return ResolvedDocument(document=found, used=used)
 
 
 def _with_extends_relatives(
-    ours: set[str], bodies: Mapping[str, Mapping[str, object]]
+    etcd_names: set[str], bodies: Mapping[str, Mapping[str, object]]
 ) -> set[str]:
     """With `extends` a service says only a part of what it is."""
     pairs = [
@@ -101,7 +107,7 @@ def _with_extends_relatives(
         for name, body in bodies.items()
         if (base := _base(body)) in bodies and base != name
     ]
-    found = set(ours)
+    found = set(etcd_names)
     for _ in pairs:
         found |= {name for pair in pairs if pair & found for name in pair}
     return found
@@ -116,8 +122,8 @@ def _base(body: Mapping[str, object]) -> str:
 class _Interpolator:
     """Fills one part of a document and remembers which variables it needed."""
 
-    def __init__(self, look_up: BoundedLookup) -> None:
-        self._all = look_up
+    def __init__(self, lookup: BoundedLookup) -> None:
+        self._all = lookup
         self.used: dict[str, str] = {}
 
     def interpolate_service(self, body: Mapping[str, object]) -> Mapping[str, object]:
@@ -140,29 +146,29 @@ class _Interpolator:
         if len(others) < len(files):
             filled["env_file"] = others
             filled["environment"] = self._with_settings(body.get("environment"))
-        unsaid = [key for key in ("environment", "env_file") if not filled.get(key)]
-        return {key: said for key, said in filled.items() if key not in unsaid}
+        empty_keys = [key for key in ("environment", "env_file") if not filled.get(key)]
+        return {key: raw for key, raw in filled.items() if key not in empty_keys}
 
     def _environment(self, written: object) -> Any:
         """Settings of etcd alone: what other programs are told stays unread."""
         if isinstance(written, Mapping):
-            return {name: self._setting(name, said) for name, said in written.items()}
+            return {name: self._setting(name, raw) for name, raw in written.items()}
         if isinstance(written, list):
             return [self._line(item) for item in written]
         return written
 
     def _line(self, item: object) -> object:
-        name, given, said = str(item).partition("=")
+        name, given, raw = str(item).partition("=")
         if not isinstance(item, str) or ":" in name:
             return item
-        value = self._setting(name, said if given else None)
+        value = self._setting(name, raw if given else None)
         return item if value is None else f"{name}={value}"
 
-    def _setting(self, name: str, said: object) -> object:
+    def _setting(self, name: str, raw: object) -> object:
         if not name.startswith(PREFIX) or SECRET.search(name):
-            return said
-        if said is not None:
-            return self.value(said)
+            return raw
+        if raw is not None:
+            return self.value(raw)
         value = self.value(f"${{{name}}}")  # from the shell, or from here
         return value if name in self.used else None
 

@@ -24,17 +24,17 @@ def resolve_services(
     What is taken over counts again: a few lines may stand for millions of values.
     """
     bodies = read_services(document, notes)
-    whole = {name: _resolve(name, bodies, (), notes) for name in bodies}
-    if not check_structure(whole, notes):
+    resolved = {name: _resolve(name, bodies, (), notes) for name in bodies}
+    if not check_structure(resolved, notes):
         return {}
-    patterns = dict(_templates(bodies, whole))
-    for name, users in patterns.items():
+    templates = dict(_templates(bodies, resolved))
+    for name, users in templates.items():
         text = say(
             "Ignored: a template for {services}, not a member.",
             services=", ".join(users),
         )
         notes.note_changed(name, "", text)
-    return {name: body for name, body in whole.items() if name not in patterns}
+    return {name: body for name, body in resolved.items() if name not in templates}
 
 
 def base_of(body: Mapping[str, object]) -> tuple[str, str]:
@@ -58,16 +58,16 @@ def _resolve(
         )
         notes.reject(name, "extends", "compose_extends", text)
         return {key: value for key, value in body.items() if key != "extends"}
-    under = _resolve(base, bodies, (*seen, name), notes)
+    inherited = _resolve(base, bodies, (*seen, name), notes)
     own = {key: value for key, value in body.items() if key != "extends"}
-    return _merged(under, own)
+    return _merged(inherited, own)
 
 
 def _merged(
-    under: Mapping[str, object], own: Mapping[str, object]
+    inherited: Mapping[str, object], own: Mapping[str, object]
 ) -> dict[str, object]:
     """As Compose merges: mappings by key, lists one after the other."""
-    merged: dict[str, Any] = dict(under)
+    merged: dict[str, Any] = dict(inherited)
     for key, value in own.items():
         before = merged.get(key)
         if key in _REPLACED_KEYS or before is None:
@@ -90,7 +90,7 @@ def _as_list(written: list[object] | Mapping[str, object]) -> list[object]:
     ]
 
 
-def _templates(bodies: Bodies, whole: Bodies) -> Iterator[tuple[str, list[str]]]:
+def _templates(bodies: Bodies, resolved: Bodies) -> Iterator[tuple[str, list[str]]]:
     """Services that only exist to be extended: no member list has their name."""
     users: dict[str, list[str]] = {}
     for name, body in bodies.items():
@@ -98,8 +98,8 @@ def _templates(bodies: Bodies, whole: Bodies) -> Iterator[tuple[str, list[str]]]
         if base in bodies and not file:
             users.setdefault(base, []).append(name)
     for base, names in users.items():
-        listed = {peer for name in names for peer in _peers(name, whole[name])}
-        if listed and not {base, _member(base, whole[base])} & listed:
+        listed = {peer for name in names for peer in _peers(name, resolved[name])}
+        if listed and not {base, _member(base, resolved[base])} & listed:
             yield base, names
 
 

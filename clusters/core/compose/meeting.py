@@ -53,10 +53,12 @@ def exclude_stores(
     services: Sequence[Service], notes: ImportNotes
 ) -> tuple[Service, ...]:
     """The services that are members; a discovery store among them is none."""
-    met_at = {host for service in services for host in _discovery_hosts(service)}
+    discovery_hosts = {
+        host for service in services for host in _discovery_hosts(service)
+    }
     members = []
     for service in services:
-        if not _own_modes(service) and met_at & service.names:
+        if not _own_modes(service) and discovery_hosts & service.names:
             text = say(
                 "Ignored: it is the discovery store of the other services. Create a "
                 "store with this name first, or let the import use a new token from "

@@ -32,22 +32,22 @@ class MissingVariable:
             services.append(service)
         self._hint = self._hint or hint
 
-    def is_mentioned_in(self, words: str) -> bool:
+    def is_mentioned_in(self, text: str) -> bool:
         """Whether words speak of it as it is written in the file."""
-        return f"${{{self.name}" in words or f"${self.name}" in words
+        return f"${{{self.name}" in text or f"${self.name}" in text
 
     def is_missing_at(self, services: Iterable[str], key: str) -> bool:
         """Whether it is missing in one of these places."""
         return not {*services}.isdisjoint(self._services.get(key, ()))
 
     def problem(self, field: str) -> Problem:
-        places = "; ".join(
+        locations = "; ".join(
             f"{', '.join(services)}: {key}" for key, services in self._services.items()
         )
         text = say(
             "{place}: The variable {name} has no value. Set it in the Compose file or "
             "in the .env file that you upload with it.",
-            place=quote(places, _MAX_LOCATIONS_LENGTH),
+            place=quote(locations, _MAX_LOCATIONS_LENGTH),
             name=self.name,
         )
         if self._hint:

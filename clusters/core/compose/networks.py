@@ -49,8 +49,8 @@ def read_networks(
     existing, own, aliases = [], [], []
     addresses: list[str] = []
     for key, settings in listed.items():
-        place = (service, "networks")
-        name = note_variables(notes, place, external_network_name(key, document))
+        location = (service, "networks")
+        name = note_variables(notes, location, external_network_name(key, document))
         existing += [name] if name else []
         own += [] if name else [key]
         aliases += _aliases(settings)

@@ -95,13 +95,13 @@ class ImportNotes:
         """It stops the import."""
         if len(self._problems) >= _MAX_PROBLEMS:
             return
-        place = ImportNote(
+        location = ImportNote(
             services=(service,) if service else (), key=key, text=text
         ).place
-        sentence = say("{place}: {reason}", place=quote(place, 200), reason=text)
-        whole = sentence if place else text
-        problem = Problem(field=FIELD, code=code, text=whole)
-        self._problems.setdefault(str(whole), problem)
+        located = say("{place}: {reason}", place=quote(location, 200), reason=text)
+        message = located if location else text
+        problem = Problem(field=FIELD, code=code, text=message)
+        self._problems.setdefault(str(message), problem)
 
     def note_missing(
         self, service: str, key: str, variable: str, hint: Text = NOTHING
@@ -134,9 +134,9 @@ class ImportNotes:
             *problems,
         )
 
-    def _reliable_notes(self, pages: NoteList) -> tuple[ImportNote, ...]:
+    def _reliable_notes(self, note_list: NoteList) -> tuple[ImportNote, ...]:
         """Without what may follow from a value that is not known yet."""
-        lines = pages.lines()
+        lines = note_list.lines()
         for missing in self._missing.values():
             lines = tuple(
                 line
@@ -155,8 +155,8 @@ class ImportNotes:
         )
 
 
-def printable(words: str) -> str:
-    return "".join(c if c.isprintable() else " " for c in words)
+def printable(text: str) -> str:
+    return "".join(c if c.isprintable() else " " for c in text)
 
 
 def quote_value(value: object) -> Text:
@@ -170,5 +170,5 @@ def quote_value(value: object) -> Text:
 
 def _first_value(item: object) -> str:
     """An entry that is written long is known by its first word."""
-    words = [*item.values()] if isinstance(item, Mapping) else [item]
-    return str(words[0]) if words else ""
+    values = [*item.values()] if isinstance(item, Mapping) else [item]
+    return str(values[0]) if values else ""

@@ -29,10 +29,10 @@ def format_plain_scalar(plain: str) -> str:
     if day := _DATE.fullmatch(plain):
         return _midnight(*map(int, day.groups())) or plain
     digits = plain.replace("_", "")
-    whole = _INTEGER.fullmatch(digits)
-    if whole is not None and plain != "-0":
-        base = whole.lastgroup or "d"
-        value = int(whole[base], _BASES[base]) * (-1 if whole["sign"] == "-" else 1)
+    integer = _INTEGER.fullmatch(digits)
+    if integer is not None and plain != "-0":
+        base = integer.lastgroup or "d"
+        value = int(integer[base], _BASES[base]) * (-1 if integer["sign"] == "-" else 1)
         if -_INTEGER_LIMIT / 2 <= value < _INTEGER_LIMIT:
             return str(value)
     is_number = _FLOAT.fullmatch(digits) and isfinite(float(digits))

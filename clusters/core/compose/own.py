@@ -39,36 +39,36 @@ class ExportMetadata:
 
 def build_export_metadata(spec: ClusterSpec) -> dict[str, Any]:
     """The block of a cluster; only what is set."""
-    asked = _discovery(spec)
-    told = {
+    discovery = _discovery(spec)
+    values = {
         "bootstrap": spec.bootstrap.value,
         "token": spec.token,
         "image": spec.image,
         "serves": spec.serves,
         "volume": spec.store_volume,
-        "discovery": asked,
+        "discovery": discovery,
     }
-    return {key: value for key, value in told.items() if value}
+    return {key: value for key, value in values.items() if value}
 
 
 def _discovery(spec: ClusterSpec) -> dict[str, Any]:
     """How the members met, as it would be asked again. A token that the panel took is
     not among it: it was for one cluster, and the next one gets another."""
-    ticket = spec.ticket
+    config = spec.ticket
     addresses = [m.address for m in spec.members if m.address]
-    kept = {
-        "store": ticket.store if not (ticket.is_own and ticket.url) else "",
-        "url": ticket.url if ticket.is_own and spec.bootstrap in BY_URL else "",
-        "token": ticket.token if ticket.is_own else "",
-        "service": ticket.service if not ticket.is_own else "",
-        "domain": ticket.domain,
-        "service_name": ticket.service_name,
-        "dns": ticket.dns,
-        "name_servers": [] if ticket.dns_address else list(ticket.name_servers),
-        "subnet": ticket.subnet,
+    values = {
+        "store": config.store if not (config.is_own and config.url) else "",
+        "url": config.url if config.is_own and spec.bootstrap in BY_URL else "",
+        "token": config.token if config.is_own else "",
+        "service": config.service if not config.is_own else "",
+        "domain": config.domain,
+        "service_name": config.service_name,
+        "dns": config.dns,
+        "name_servers": [] if config.dns_address else list(config.name_servers),
+        "subnet": config.subnet,
         "addresses": addresses,
     }
-    return {key: value for key, value in kept.items() if value}
+    return {key: value for key, value in values.items() if value}
 
 
 def read_export_metadata(
@@ -96,17 +96,25 @@ def read_export_metadata(
 
 
 def get_requested_image(
-    note: ExportMetadata | None, reference: str, version: str
+    metadata: ExportMetadata | None, reference: str, version: str
 ) -> str | None:
     """The image as it was asked for, when the services still run just that one."""
-    if note is None or not note.image or split_reference(note.image) is None:
+    if (
+        metadata is None
+        or not metadata.image
+        or split_reference(metadata.image) is None
+    ):
         return None
-    return note.image if full_reference(note.image, "", version) == reference else None
+    return (
+        metadata.image
+        if full_reference(metadata.image, "", version) == reference
+        else None
+    )
 
 
-def note_spent_token(note: ExportMetadata, notes: ImportNotes) -> None:
-    if note.discovery.url or note.discovery.token:
-        value = note.discovery.url or note.discovery.token
+def note_spent_token(metadata: ExportMetadata, notes: ImportNotes) -> None:
+    if metadata.discovery.url or metadata.discovery.token:
+        value = metadata.discovery.url or metadata.discovery.token
         text = say(
             "The exported cluster already used {value}. This one needs a new one.",
             value=quote_value(value),
@@ -117,10 +125,10 @@ def note_spent_token(note: ExportMetadata, notes: ImportNotes) -> None:
 def _read_discovery(written: object) -> DiscoveryRequest:
     if not isinstance(written, Mapping):
         return NO_DISCOVERY
-    words = {name: _text(written, name) for name in _TEXT_FIELDS}
-    words["dns"] = _one_of(DnsKind, words["dns"])
+    texts = {name: _text(written, name) for name in _TEXT_FIELDS}
+    texts["dns"] = _one_of(DnsKind, texts["dns"])
     lists = {name: _list(written.get(name)) for name in _LIST_FIELDS}
-    return DiscoveryRequest(**words, **lists)  # type: ignore[arg-type]
+    return DiscoveryRequest(**texts, **lists)  # type: ignore[arg-type]
 
 
 def _text(written: Mapping[Any, object], name: str) -> str:

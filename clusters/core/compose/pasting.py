@@ -63,15 +63,15 @@ def without_fences(text: str, *, field: str) -> str:
     named = [b for b in blocks if any(map(_SERVICES.match, lines[b.start : b.stop]))]
     chosen = named or blocks
     if len(chosen) > 1:
-        words = say(
+        message = say(
             "Line {line} starts a second Markdown block. Keep only the one with the "
             "Compose file.",
             line=chosen[1].start,
         )
-        problem = Problem(field=field, code="compose_not_yaml", text=words)
+        problem = Problem(field=field, code="compose_not_yaml", text=message)
         raise SpecError([problem])
-    kept = chosen[0] if chosen else range(0)
-    return "\n".join(line if n in kept else "" for n, line in enumerate(lines))
+    selected = chosen[0] if chosen else range(0)
+    return "\n".join(line if n in selected else "" for n, line in enumerate(lines))
 
 
 def _is_real_fence(lines: Sequence[str], fence: int) -> bool:

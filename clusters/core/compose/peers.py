@@ -151,28 +151,30 @@ def _check_member(
 def _advertised(service: Service) -> tuple[str, ...]:
     """What peers are told. Where nothing is said and it listens at every address, etcd
     takes the container's own, to which the service's name leads."""
-    told = tuple(urls_of(service, "initial_advertise_peer_urls"))
-    if told and told != (DEFAULT_PEER_URL,):
-        return told
+    advertised = tuple(urls_of(service, "initial_advertise_peer_urls"))
+    if advertised and advertised != (DEFAULT_PEER_URL,):
+        return advertised
     scheme, host, port = _parts(next(iter(urls_of(service, "listen_peer_urls")), ""))
     if host != _EVERY_ADDRESS:
         return (DEFAULT_PEER_URL,)
     return (f"{scheme}://{service.name}:{port}",)
 
 
-def _urls_match(listed: Sequence[str], told: Sequence[str], service: Service) -> bool:
+def _urls_match(
+    listed: Sequence[str], advertised: Sequence[str], service: Service
+) -> bool:
     """Whether etcd takes them for the same: it looks up the names in them."""
-    if sorted(listed) == sorted(told):
+    if sorted(listed) == sorted(advertised):
         return True
-    return len(listed) == len(told) <= _MAX_URLS and all(
-        any(_url_matches(one, other, service) for other in told) for one in listed
+    return len(listed) == len(advertised) <= _MAX_URLS and all(
+        any(_url_matches(one, other, service) for other in advertised) for one in listed
     )
 
 
 def _url_matches(one: str, other: str, service: Service) -> bool:
-    *place, host = _by_host(one)
-    *other_place, other_host = _by_host(other)
-    if place != other_place:
+    *scheme_and_port, host = _by_host(one)
+    *other_scheme_and_port, other_host = _by_host(other)
+    if scheme_and_port != other_scheme_and_port:
         return False
     if host == other_host:
         return True
@@ -193,8 +195,8 @@ def _by_host(url: str) -> tuple[str, str, str]:
 
 
 def _parts(url: str) -> tuple[str, str, str]:
-    scheme, _, place = url.partition("://")
-    host, _, port = place.rpartition(":")
+    scheme, _, netloc = url.partition("://")
+    host, _, port = netloc.rpartition(":")
     return scheme, host.strip("[]"), port
 
 
@@ -227,8 +229,8 @@ def _check_lists_agree(
                     other=quote_value(other),
                     service=first.service.name,
                 )
-                place = peer.service.name
-                notes.reject(place, KEY, "compose_peer_url", text)
+                service = peer.service.name
+                notes.reject(service, KEY, "compose_peer_url", text)
 
 
 def urls_of(service: Service, setting: str) -> list[str]:

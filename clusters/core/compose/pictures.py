@@ -45,7 +45,7 @@ def parse_service_image(reference: str, repository: str = "") -> ServiceImage:
     if parts is None:
         return ServiceImage(reference=reference, vendor=ImageVendor.OTHER)
     name, tag, digest = parts
-    version, is_line = _version(tag)
+    version, is_minor_tag = _version(tag)
     return ServiceImage(
         reference=reference,
         vendor=_vendor(name, repository),
@@ -53,14 +53,14 @@ def parse_service_image(reference: str, repository: str = "") -> ServiceImage:
         version=version,
         digest=digest,
         is_plain=Version.parse(tag) is not None,
-        is_minor_tag=is_line,
+        is_minor_tag=is_minor_tag,
     )
 
 
-def looks_like_etcd(picture: ServiceImage) -> bool:
+def looks_like_etcd(image: ServiceImage) -> bool:
     """By its name alone: etcd itself, not what others built around it."""
-    last = picture.name.rpartition("/")[2]
-    return picture.vendor != ImageVendor.OTHER or last in {
+    last = image.name.rpartition("/")[2]
+    return image.vendor != ImageVendor.OTHER or last in {
         "etcd",
         "etcd-server",
         "etcd3",
@@ -83,6 +83,6 @@ def _version(tag: str) -> tuple[str, bool]:
     release = _RELEASE.fullmatch(tag)
     if release is not None:
         return release[1], False
-    line = _MINOR_VERSION.fullmatch(tag)
-    known = MINOR_RELEASES.get((int(line[1]), int(line[2]))) if line else None
+    minor = _MINOR_VERSION.fullmatch(tag)
+    known = MINOR_RELEASES.get((int(minor[1]), int(minor[2]))) if minor else None
     return (str(known.newest), True) if known else ("", False)

@@ -23,9 +23,9 @@ def read_port(written: object) -> tuple[PublishedPort, ...] | None:
         return _read_long_syntax(written)
     if isinstance(written, bool) or not isinstance(written, str | int):
         return None
-    places, _, protocol = str(written).strip().partition("/")
+    mapping, _, protocol = str(written).strip().partition("/")
     # From the right, as Docker does: an address may have colons of its own.
-    address, outside, inside = ["", "", *places.rsplit(":", 2)][-3:]
+    address, outside, inside = ["", "", *mapping.rsplit(":", 2)][-3:]
     return _read(inside, outside, address, protocol)
 
 

@@ -101,17 +101,19 @@ def read_compose(
     services = tuple(_etcd_services(bodies, document, notes, repository))
     if bodies and not services and not notes.problems:
         _reject_no_etcd(bodies, notes, repository)
-    ours = {found.name for found in services}
+    etcd_names = {found.name for found in services}
     others = {
-        n: b for n, b in bodies.items() if n not in ours and not is_scaled_to_zero(b)
+        n: b
+        for n, b in bodies.items()
+        if n not in etcd_names and not is_scaled_to_zero(b)
     }
     unread = {"compose_extends", "compose_shell"}
     if not services or unread & {problem.code for problem in notes.problems}:
         note_left_out(others, notes)
         return _build_result(notes, None)  # more would only follow from what is missing
     note_top_keys(document, notes)
-    one = _Importer(document, others, notes, name=name, version=version)
-    return one.read(services, bodies)
+    importer = _Importer(document, others, notes, name=name, version=version)
+    return importer.read(services, bodies)
 
 
 def _etcd_services(
@@ -232,11 +234,11 @@ class _Importer:
         release = read_release(members, self.version, self.notes)
         names = {peer.service.name for peer in members}
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]
-        meeting = read_bootstrap(members, others, release.version, self.notes)
+        bootstrap = read_bootstrap(members, others, release.version, self.notes)
         for peer in members:
             check_settings(peer.service, self.notes)
             note_ignored_variables(peer.service, self.notes)
-        return self._build_request(members, release, meeting, bodies)
+        return self._build_request(members, release, bootstrap, bodies)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
         """Voters first, then proxies, each in the order of the file."""
@@ -259,19 +261,19 @@ class _Importer:
         self,
         members: Sequence[Peer],
         release: Release,
-        meeting: BootstrapSettings,
+        bootstrap: BootstrapSettings,
         bodies: Bodies,
     ) -> ComposeImportResult:
         ports = read_ports(members, self.notes)
         proxies = [peer for peer in members if peer.is_proxy]
-        own = self.metadata if meeting.mode == BootstrapMode.STATIC else None
-        if own is not None and own.bootstrap != BootstrapMode.STATIC:
-            meeting = self._original_bootstrap(own)
-        note_addresses(members, meeting, ports, self.notes)
+        metadata = self.metadata if bootstrap.mode == BootstrapMode.STATIC else None
+        if metadata is not None and metadata.bootstrap != BootstrapMode.STATIC:
+            bootstrap = self._original_bootstrap(metadata)
+        note_addresses(members, bootstrap, ports, self.notes)
         reference = members[0].service.picture.reference
-        image = get_requested_image(own, reference, release.version)
-        is_store = own is not None and bool(own.serves) and len(members) == 1
-        aliases = read_aliases(members, meeting, self.name, bodies, self.notes)
+        image = get_requested_image(metadata, reference, release.version)
+        is_store = metadata is not None and bool(metadata.serves) and len(members) == 1
+        aliases = read_aliases(members, bootstrap, self.name, bodies, self.notes)
         limits = shared_limits(
             {peer.service.name: peer.service.limits for peer in members}, self.notes
         )
@@ -281,8 +283,8 @@ class _Importer:
             size=len(members) - len(proxies),
             extra_members=len(proxies),
             version=release.version,
-            bootstrap=meeting.mode.value,
-            cluster_token=meeting.token,
+            bootstrap=bootstrap.mode.value,
+            cluster_token=bootstrap.token,
             member_names=names,
             client_ports=ports.client,
             peer_ports=ports.peer,
@@ -293,33 +295,36 @@ class _Importer:
             labels=limits.labels,
             network=read_network(members, self.notes),
             options=read_options(members, self.notes),
-            discovery=meeting.discovery,
-            serves=own.serves if own and is_store else "",
-            volume=own.volume if own and is_store else "",
+            discovery=bootstrap.discovery,
+            serves=metadata.serves if metadata and is_store else "",
+            volume=metadata.volume if metadata and is_store else "",
             member_aliases={} if is_store else aliases,
         )
         apps = ClientServices(self.document, members, request, self.notes).read(
             self.others
         )
-        reading = _build_result(self.notes, request, meeting)
-        return replace(reading, apps=apps, networks=network_keys(self.document))
+        result = _build_result(self.notes, request, bootstrap)
+        return replace(result, apps=apps, networks=network_keys(self.document))
 
-    def _original_bootstrap(self, own: ExportMetadata) -> BootstrapSettings:
+    def _original_bootstrap(self, metadata: ExportMetadata) -> BootstrapSettings:
         """The mode that the cluster had before it was written as a file."""
-        note_spent_token(own, self.notes)
-        asked = own.discovery
+        note_spent_token(metadata, self.notes)
+        discovery = metadata.discovery
         # Never fresh: the cluster that was exported has used its token.
         return BootstrapSettings(
-            mode=own.bootstrap, token=own.token, discovery=asked, url=asked.url
+            mode=metadata.bootstrap,
+            token=metadata.token,
+            discovery=discovery,
+            url=discovery.url,
         )
 
 
 def _build_result(
     notes: ImportNotes,
     request: ClusterRequest | None,
-    meeting: BootstrapSettings | None = None,
+    bootstrap: BootstrapSettings | None = None,
 ) -> ComposeImportResult:
-    met = meeting or BootstrapSettings()
+    settings = bootstrap or BootstrapSettings()
     names = request.member_names if request and notes.capabilities.networks else ()
     return ComposeImportResult(
         request=None if notes.problems else request,
@@ -327,9 +332,9 @@ def _build_result(
         changed=notes.changed,
         not_understood=notes.not_understood,
         problems=notes.problems,
-        discovery_url=met.url,
-        discovery_token=met.discovery.token,
-        discovery_endpoints=met.endpoints,
-        discovery_is_fresh_looking=met.is_fresh_looking,
+        discovery_url=settings.url,
+        discovery_token=settings.discovery.token,
+        discovery_endpoints=settings.endpoints,
+        discovery_is_fresh_looking=settings.is_fresh_looking,
         volumes=tuple(volume_name(request.name, n) for n in names if request),
     )

@@ -87,20 +87,22 @@ def classify_service(
 ) -> ServiceKind:
     """Whether a service runs etcd, rather than something that uses one."""
     settings = SettingsReader(name, ImportNotes()).read(body)
-    picture = _service_image(body, repository)
+    image = _service_image(body, repository)
     program = settings.program
-    told = bool(_SERVER_HINTS & {*settings.values})
+    has_server_settings = bool(_SERVER_HINTS & {*settings.values})
     if program == "etcd":
         return ServiceKind.ETCD
     if not program:
-        named = looks_like_etcd(picture) or ("etcd" in picture.name and told)
+        named = looks_like_etcd(image) or ("etcd" in image.name and has_server_settings)
         serves = bool(_SERVER_ONLY_SETTINGS & {*settings.values})
         return ServiceKind.ETCD if named or serves else ServiceKind.OTHER
     if program in _CLIENTS:
         return ServiceKind.OTHER
     line = _command_line(body)
-    if looks_like_etcd(picture):
-        starts = told or starts_etcd(line) or _STARTS.search(line) is not None
+    if looks_like_etcd(image):
+        starts = (
+            has_server_settings or starts_etcd(line) or _STARTS.search(line) is not None
+        )
     else:
         starts = program == "sh" and starts_etcd(line)
     return ServiceKind.SCRIPT if starts else ServiceKind.OTHER
@@ -128,7 +130,7 @@ def read_service(
     """Everything an etcd service says, with a note for what it says in vain."""
     note_keys(name, body, notes)
     written = str(body.get("image") or "")
-    note_variables(notes, (name, "image"), written, may_miss=True)
+    note_variables(notes, (name, "image"), written, may_be_unset=True)
     names = dict(_names(name, body, notes))
     settings = SettingsReader(name, notes).read(body)
     networks = read_networks(name, body, document, notes)

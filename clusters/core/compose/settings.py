@@ -57,8 +57,8 @@ class EtcdSettings:
     other_variables: Mapping[str, str] = field(default_factory=dict)
     program: str = ""
 
-    def get(self, name: str, otherwise: str = "") -> str:
-        return self.values.get(name) or otherwise
+    def get(self, name: str, default: str = "") -> str:
+        return self.values.get(name) or default
 
 
 class SettingsReader:
@@ -76,12 +76,12 @@ class SettingsReader:
         environment = dict(self._environment(body.get("environment")))
         program, flags = self._command(body)
         environment |= self._exported
-        told = {
+        from_environment = {
             name.removeprefix(PREFIX).lower(): value
             for name, value in environment.items()
             if name.startswith(PREFIX)
         }
-        for name in sorted({*told} & {*flags}):
+        for name in sorted({*from_environment} & {*flags}):
             text = say(
                 "The environment variable and the flag --{flag} are both set, which "
                 "etcd does not accept. The flag is used.",
@@ -89,8 +89,8 @@ class SettingsReader:
             )
             self.notes.note_changed(self.service, "command", text)
         return EtcdSettings(
-            values={**told, **flags},
-            by_environment=frozenset(told) - frozenset(flags),
+            values={**from_environment, **flags},
+            by_environment=frozenset(from_environment) - frozenset(flags),
             other_variables={
                 name: value
                 for name, value in environment.items()
@@ -109,11 +109,14 @@ class SettingsReader:
                     self.notes.note_missing(self.service, "environment", name)
                 yield name, ""
                 continue
-            may_miss = not name.startswith(PREFIX) or (
+            may_be_unset = not name.startswith(PREFIX) or (
                 name.removeprefix(PREFIX).lower() in _MAY_BE_UNSET
             )
-            place = (self.service, f"environment: {name}")
-            yield name, note_variables(self.notes, place, value, may_miss=may_miss)
+            location = (self.service, f"environment: {name}")
+            yield (
+                name,
+                note_variables(self.notes, location, value, may_be_unset=may_be_unset),
+            )
 
     def _variables(self, written: object) -> Iterator[tuple[str, str | None]]:
         match written:
@@ -193,7 +196,9 @@ class SettingsReader:
         when the flags are read."""
         filled = interpolate(written)
         self._unset |= dict.fromkeys(filled.missing, "") | dict(filled.error_messages)
-        return note_variables(self.notes, (self.service, key), written, may_miss=True)
+        return note_variables(
+            self.notes, (self.service, key), written, may_be_unset=True
+        )
 
     def _split(self, key: str, line: str) -> list[str]:
         try:
@@ -227,8 +232,10 @@ class SettingsReader:
             return
         named = {*_VARIABLE.findall(value)}
         for variable in sorted(each for each in named if each in self._unset):
-            plea = self._unset[variable]
-            note_missing_variable(self.notes, (self.service, "command"), variable, plea)
+            error_message = self._unset[variable]
+            note_missing_variable(
+                self.notes, (self.service, "command"), variable, error_message
+            )
 
     def _reject_invalid(self, key: str, written: object) -> None:
         text = say("“{value}” is not valid here.", value=quote_value(written))
@@ -236,32 +243,40 @@ class SettingsReader:
 
 
 def note_variables(
-    notes: ImportNotes, place: tuple[str, str], written: str, *, may_miss: bool = False
+    notes: ImportNotes,
+    location: tuple[str, str],
+    written: str,
+    *,
+    may_be_unset: bool = False,
 ) -> str:
     """Fill a value and say which defaults were taken; one without stops the import."""
     filled = interpolate(written)
     if filled.is_invalid:
         text = say("“{value}” is not valid here.", value=quote(written, 80))
-        notes.reject(*place, "compose_invalid", text)
+        notes.reject(*location, "compose_invalid", text)
     for name, default in filled.defaults:
         text = say(
             "{name} is “{value}”, the default in the file.",
             name=name,
             value=quote(default, 80),
         )
-        notes.note_changed(*place, text)
-    pleas = dict(filled.error_messages)
-    for name in () if may_miss else filled.missing:
-        note_missing_variable(notes, place, name, pleas.get(name, ""))
+        notes.note_changed(*location, text)
+    error_messages = dict(filled.error_messages)
+    for name in () if may_be_unset else filled.missing:
+        note_missing_variable(notes, location, name, error_messages.get(name, ""))
     return filled.text
 
 
 def note_missing_variable(
-    notes: ImportNotes, place: tuple[str, str], name: str, plea: str = ""
+    notes: ImportNotes, location: tuple[str, str], name: str, error_message: str = ""
 ) -> None:
-    """`plea` is what the file says to whoever forgot it: `${NAME:?plea}`."""
-    hint = say("The file says: {words}", words=quote(plea, 200)) if plea else NOTHING
-    notes.note_missing(*place, name, hint)
+    """`error_message` is what the file says to whoever forgot it: `${NAME:?plea}`."""
+    hint = (
+        say("The file says: {words}", words=quote(error_message, 200))
+        if error_message
+        else NOTHING
+    )
+    notes.note_missing(*location, name, hint)
 
 
 def format_scalar(value: object) -> str:

@@ -59,28 +59,28 @@ def check_structure(document: object, notes: ImportNotes) -> bool:
         text = say("This is not a Compose file: it is not a YAML mapping.")
         notes.reject("", "", "compose_invalid", text)
         return False
-    waiting: list[tuple[object, int]] = [(document, 0)]
-    count = letters = 0
-    while waiting:
-        value, depth = waiting.pop()
+    stack: list[tuple[object, int]] = [(document, 0)]
+    count = characters = 0
+    while stack:
+        value, depth = stack.pop()
         length = len(value) if isinstance(value, str) else 0
         count += 1
-        letters += length
-        too_long = length > MAX_VALUE_LENGTH or letters > MAX_TOTAL_LENGTH
+        characters += length
+        too_long = length > MAX_VALUE_LENGTH or characters > MAX_TOTAL_LENGTH
         if depth > MAX_DEPTH or count > MAX_VALUES or too_long:
             _too_large(notes)
             return False
         if isinstance(value, Mapping):
-            strange = [key for key in value if not isinstance(key, str)]
-            if strange:
+            invalid_keys = [key for key in value if not isinstance(key, str)]
+            if invalid_keys:
                 text = say(
-                    "The key “{key}” is not a string.", key=quote_value(strange[0])
+                    "The key “{key}” is not a string.", key=quote_value(invalid_keys[0])
                 )
                 notes.reject("", "", "compose_key", text)
                 return False
-            waiting += [(inner, depth + 1) for inner in value.values()]
+            stack += [(inner, depth + 1) for inner in value.values()]
         elif isinstance(value, list):
-            waiting += [(inner, depth + 1) for inner in value]
+            stack += [(inner, depth + 1) for inner in value]
     return True
 
 

@@ -27,94 +27,100 @@ class TokenChoice(StrEnum):
     RENEW = "renew"
 
 
-def needs_renewal(reading: ComposeImportResult, used: Collection[str] = ()) -> bool:
+def needs_renewal(result: ComposeImportResult, used: Collection[str] = ()) -> bool:
     """Whether the file has a token, or a place for one, that cannot be kept.
 
     `used` are URLs and tokens that are known not to be fresh any more.
     """
-    named = reading.discovery_url or reading.discovery_token
+    named = result.discovery_url or result.discovery_token
     if not named:
         return False
-    is_used = {reading.discovery_url, reading.discovery_token} & {*used} - {""}
-    return bool(is_used) or not reading.discovery_is_fresh_looking
+    is_used = {result.discovery_url, result.discovery_token} & {*used} - {""}
+    return bool(is_used) or not result.discovery_is_fresh_looking
 
 
 def resolve_token(
-    reading: ComposeImportResult,
+    result: ComposeImportResult,
     choice: TokenChoice,
-    places: DiscoveryResources,
+    resources: DiscoveryResources,
     used: Collection[str] = (),
 ) -> tuple[ClusterRequest | None, tuple[Problem, ...]]:
     """The request with its token settled, or why it cannot be kept."""
-    request = reading.request
-    if request is None or not _has_token(request, reading):
+    request = result.request
+    if request is None or not _has_token(request, result):
         return request, ()  # each attempt gets a fresh one, or needs none
     if choice == TokenChoice.RENEW:
-        return _with_new_token(request, reading, places), ()
-    if needs_renewal(reading, used):
-        return request, (_spent_token_problem(reading),)
-    return _with_file_token(request, reading, places)
+        return _with_new_token(request, result, resources), ()
+    if needs_renewal(result, used):
+        return request, (_spent_token_problem(result),)
+    return _with_file_token(request, result, resources)
 
 
-def _has_token(request: ClusterRequest, reading: ComposeImportResult) -> bool:
-    named = reading.discovery_url or reading.discovery_token
+def _has_token(request: ClusterRequest, result: ComposeImportResult) -> bool:
+    named = result.discovery_url or result.discovery_token
     return bool(named) and BootstrapMode(request.bootstrap) in BY_REGISTRY
 
 
 def resolve_subnet(
-    reading: ComposeImportResult, places: DiscoveryResources
+    result: ComposeImportResult, resources: DiscoveryResources
 ) -> ComposeImportResult:
     """A subnet that another cluster has now is left to it: the panel finds another, as
     long as it keeps the zone that names the addresses, too."""
-    request = reading.request
-    asked = request.discovery if request else None
-    if request is None or asked is None or asked.subnet not in {*places.subnets}:
-        return reading
-    if asked.dns != DnsKind.MANAGED:
-        return reading
+    request = result.request
+    discovery = request.discovery if request else None
+    if (
+        request is None
+        or discovery is None
+        or discovery.subnet not in {*resources.subnets}
+    ):
+        return result
+    if discovery.dns != DnsKind.MANAGED:
+        return result
     text = say(
         "Another cluster uses the subnet {subnet}. The panel will choose a free one.",
-        subnet=asked.subnet,
+        subnet=discovery.subnet,
     )
     line = ImportNote(services=(), key="discovery", text=text)
     return replace(
-        reading,
-        request=replace(request, discovery=replace(asked, subnet="", addresses=())),
-        changed=(*reading.changed, line),
+        result,
+        request=replace(request, discovery=replace(discovery, subnet="", addresses=())),
+        changed=(*result.changed, line),
     )
 
 
 def _with_new_token(
-    request: ClusterRequest, reading: ComposeImportResult, places: DiscoveryResources
+    request: ClusterRequest, result: ComposeImportResult, resources: DiscoveryResources
 ) -> ClusterRequest:
     """A fresh token: from the store of the URL when it is one of this panel's, else
     from whichever fits; that of the public service is asked of the one configured."""
     if request.bootstrap == BootstrapMode.DISCOVERY_PUBLIC:
         return replace(request, discovery=DiscoveryRequest())
-    name = _store_of(reading, places)
+    name = _store_of(result, resources)
     return replace(request, discovery=DiscoveryRequest(store=name))
 
 
 def _with_file_token(
-    request: ClusterRequest, reading: ComposeImportResult, places: DiscoveryResources
+    request: ClusterRequest, result: ComposeImportResult, resources: DiscoveryResources
 ) -> tuple[ClusterRequest, tuple[Problem, ...]]:
     """A v3 token says nothing of its store, and another store would not know it."""
     if request.bootstrap != BootstrapMode.DISCOVERY_V3:
         return request, ()
-    name = request.discovery.store or _store_of(reading, places)
+    name = request.discovery.store or _store_of(result, resources)
     if name:
         return replace(request, discovery=replace(request.discovery, store=name)), ()
     text = say(
         "{endpoints} is not a discovery store in this panel. Add it as an external "
         "store, or use a new token.",
-        endpoints=quote_value(reading.discovery_endpoints),
+        endpoints=quote_value(result.discovery_endpoints),
     )
     return request, (_problem("compose_store_unknown", text),)
 
 
-def _store_of(reading: ComposeImportResult, places: DiscoveryResources) -> str:
-    urls = (reading.discovery_url, *reading.discovery_endpoints)
-    stores = (find_store_by_url(_origin(url), places) for url in urls if "://" in url)
+def _store_of(result: ComposeImportResult, resources: DiscoveryResources) -> str:
+    urls = (result.discovery_url, *result.discovery_endpoints)
+    stores = (
+        find_store_by_url(_origin(url), resources) for url in urls if "://" in url
+    )
     return next((store.name for store in stores if store is not None), "")
 
 
@@ -124,10 +130,10 @@ def _origin(url: str) -> str:
     return f"{scheme}://{rest.partition('/')[0]}"
 
 
-def _spent_token_problem(reading: ComposeImportResult) -> Problem:
+def _spent_token_problem(result: ComposeImportResult) -> Problem:
     text = say(
         "“{value}” does not contain an unused token. Use a new one.",
-        value=quote_value(reading.discovery_url or reading.discovery_token),
+        value=quote_value(result.discovery_url or result.discovery_token),
     )
     return _problem("discovery_not_fresh", text)
 

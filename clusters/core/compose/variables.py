@@ -45,9 +45,9 @@ class BoundedLookup:
     A short text may ask for a long value again and again.
     """
 
-    def __init__(self, values: Mapping[str, str], most: int) -> None:
+    def __init__(self, values: Mapping[str, str], limit: int) -> None:
         self.values = values
-        self.left = most
+        self.left = limit
 
     def __call__(self, name: str) -> str | None:
         value = self.values.get(name)
@@ -63,17 +63,17 @@ def interpolate(text: str, depth: int = 0) -> Interpolated:
     if parts is None:
         return Interpolated(text=text, is_invalid=True)
     filled = [_interpolate_part(part, depth) for part in parts]
-    is_wrong = any(part.is_invalid for part in filled)
+    is_invalid = any(part.is_invalid for part in filled)
     return Interpolated(
-        text=text if is_wrong else "".join(part.text for part in filled),
+        text=text if is_invalid else "".join(part.text for part in filled),
         defaults=tuple(pair for part in filled for pair in part.defaults),
         missing=tuple(name for part in filled for name in part.missing),
         error_messages=tuple(pair for part in filled for pair in part.error_messages),
-        is_invalid=is_wrong,
+        is_invalid=is_invalid,
     )
 
 
-def substitute_known(text: str, look_up: Lookup, depth: int = 0) -> str:
+def substitute_known(text: str, lookup: Lookup, depth: int = 0) -> str:
     """Write the values that are known in place of their variables.
 
     What is left is for `fill`; a `$` of a value is none of a variable.
@@ -81,20 +81,20 @@ def substitute_known(text: str, look_up: Lookup, depth: int = 0) -> str:
     parts = _parts(text) if depth <= _MAX_DEPTH else None
     if parts is None:
         return text
-    return "".join(_substitute_part(part, look_up, depth) for part in parts)
+    return "".join(_substitute_part(part, lookup, depth) for part in parts)
 
 
-def _substitute_part(part: _Part, look_up: Lookup, depth: int) -> str:
-    value = look_up(part.name) if part.name else None
+def _substitute_part(part: _Part, lookup: Lookup, depth: int) -> str:
+    value = lookup(part.name) if part.name else None
     # With a colon an empty value counts as none.
     is_set = value is not None and bool(value or part.operator[:1] != ":")
     if part.operator.endswith("+") and value is not None:
-        return substitute_known(part.rest, look_up, depth + 1) if is_set else ""
+        return substitute_known(part.rest, lookup, depth + 1) if is_set else ""
     if is_set and value is not None:
         return value.replace("$", "$$")
     if not part.operator.endswith("-"):
         return part.written
-    rest = substitute_known(part.rest, look_up, depth + 1)
+    rest = substitute_known(part.rest, lookup, depth + 1)
     if rest == part.rest:
         return part.written
     # A brace of a value would close the variable too early.
@@ -108,8 +108,10 @@ def _interpolate_part(part: _Part, depth: int) -> Interpolated:
         return Interpolated(text="")
     if not part.operator.endswith("-"):
         bare = f"${{{part.name}}}" if part.rest else part.written
-        pleas = ((part.name, part.rest),) if part.rest else ()
-        return Interpolated(text=bare, missing=(part.name,), error_messages=pleas)
+        error_messages = ((part.name, part.rest),) if part.rest else ()
+        return Interpolated(
+            text=bare, missing=(part.name,), error_messages=error_messages
+        )
     inner = interpolate(part.rest, depth + 1)
     return Interpolated(
         text=inner.text,

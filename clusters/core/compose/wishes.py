@@ -59,57 +59,59 @@ def member_name(service: Service, notes: ImportNotes) -> str:
 
 def read_release(members: Sequence[Peer], version: str, notes: ImportNotes) -> Release:
     """One image and one version for all; a version that was given wins."""
-    pictures = {peer.service.name: peer.service.picture for peer in members}
-    first = next(iter(pictures.values()))
-    for service, picture in pictures.items():
-        if picture.version != first.version and not version:
+    images = {peer.service.name: peer.service.picture for peer in members}
+    first = next(iter(images.values()))
+    for service, image in images.items():
+        if image.version != first.version and not version:
             text = say(
                 "{service} runs {this}, but {other} runs {first}. Choose one version "
                 "for the cluster.",
                 service=service,
-                this=quote_value(picture.reference),
-                other=next(iter(pictures)),
+                this=quote_value(image.reference),
+                other=next(iter(images)),
                 first=quote_value(first.reference),
             )
             notes.reject(service, "image", "compose_versions_differ", text)
-        if "$" in picture.reference and not version:
+        if "$" in image.reference and not version:
             hint = say("Or choose a version for the cluster.")
-            for variable in interpolate(picture.reference).missing:
+            for variable in interpolate(image.reference).missing:
                 notes.note_missing(service, "image", variable, hint)
     chosen = version or first.version
-    for service, picture in pictures.items():
-        _note_image(service, picture, chosen, notes)
+    for service, image in images.items():
+        _note_image(service, image, chosen, notes)
     return Release(image=_image(first, version, notes), version=chosen)
 
 
-def _image(picture: ServiceImage, version: str, notes: ImportNotes) -> str:
+def _image(image: ServiceImage, version: str, notes: ImportNotes) -> str:
     """The reference to ask for; none where the panel's own image is meant."""
     if not notes.capabilities.images:
         return ""
-    stays = not version or version.removeprefix("v") == picture.version
-    if picture.vendor == ImageVendor.COPY:
-        return picture.reference if stays and picture.version else picture.name
-    is_pinned = picture.vendor == ImageVendor.OFFICIAL and picture.digest and stays
-    return picture.reference if is_pinned else ""
+    stays = not version or version.removeprefix("v") == image.version
+    if image.vendor == ImageVendor.COPY:
+        return image.reference if stays and image.version else image.name
+    is_pinned = image.vendor == ImageVendor.OFFICIAL and image.digest and stays
+    return image.reference if is_pinned else ""
 
 
 def _note_image(
-    service: str, picture: ServiceImage, chosen: str, notes: ImportNotes
+    service: str, service_image: ServiceImage, chosen: str, notes: ImportNotes
 ) -> None:
-    if "$" in picture.reference and not chosen:
+    if "$" in service_image.reference and not chosen:
         return  # refused: see read_release
-    image = quote_value(picture.reference or say("a locally built image"))
+    image = quote_value(service_image.reference or say("a locally built image"))
     if not notes.capabilities.images:
         _note_installed(service, image, chosen, notes)
         return
-    if picture.vendor == ImageVendor.BITNAMI:
+    if service_image.vendor == ImageVendor.BITNAMI:
         text = say(
             "The official image is used instead of {image}, because the panel knows "
             "its paths and entrypoint.",
             image=image,
         )
         notes.note_changed(service, "image", text)
-    elif picture.vendor == ImageVendor.OTHER and "$" not in picture.reference:
+    elif (
+        service_image.vendor == ImageVendor.OTHER and "$" not in service_image.reference
+    ):
         text = say(
             "{image} is not a known etcd image. The official image is used instead.",
             image=image,
@@ -121,7 +123,10 @@ def _note_image(
             image=image,
         )
         notes.note_changed(service, "image", text)
-    elif picture.version == chosen.removeprefix("v") and not picture.is_minor_tag:
+    elif (
+        service_image.version == chosen.removeprefix("v")
+        and not service_image.is_minor_tag
+    ):
         text = say("etcd {version}, from {image}.", version=chosen, image=image)
         notes.note_imported(service, "image", text)
     else:
@@ -205,14 +210,16 @@ def _note_other_ports(service: Service, notes: ImportNotes) -> None:
 
 
 def _read_ports_for(
-    members: Sequence[Peer], setting: str, usual: int, notes: ImportNotes
+    members: Sequence[Peer], setting: str, default_port: int, notes: ImportNotes
 ) -> tuple[int, ...]:
-    found = [_published_port(peer.service, setting, usual) for peer in members]
+    found = [_published_port(peer.service, setting, default_port) for peer in members]
     is_usable = all(FIRST_PORT <= port <= LAST_PORT for port in found)
     if is_usable and len(set(found)) == len(found):
         for peer, port in zip(members, found, strict=True):
             text = say(
-                "Port {inside} will be published as {port}.", inside=usual, port=port
+                "Port {inside} will be published as {port}.",
+                inside=default_port,
+                port=port,
             )
             if not notes.capabilities.networks:
                 text = say("It listens on port {port}.", port=port)
@@ -230,13 +237,13 @@ def _read_ports_for(
             text = say(
                 "The panel will choose the published ports for {inside}: the file "
                 "does not set a different one for each member.",
-                inside=usual,
+                inside=default_port,
             )
         else:
             text = say(
                 "The panel will choose other ports instead of {inside}: the file does "
                 "not set a different one for each member.",
-                inside=usual,
+                inside=default_port,
             )
         notes.note_changed(peer.service.name, "ports", text)
     return ()
@@ -247,21 +254,21 @@ def published_client_port(service: Service) -> int:
     return _published_port(service, "listen_client_urls", CLIENT_PORT)
 
 
-def _published_port(service: Service, setting: str, usual: int) -> int:
+def _published_port(service: Service, setting: str, default_port: int) -> int:
     """The port of the host; 0 when none is named."""
-    inside = _listen_port(service, setting, usual)
+    inside = _listen_port(service, setting, default_port)
     if service.networks.is_host:
         return inside
     outside = [port.outside for port in service.ports if port.inside == inside]
     return outside[0] if outside else 0
 
 
-def _listen_port(service: Service, setting: str, usual: int) -> int:
+def _listen_port(service: Service, setting: str, default_port: int) -> int:
     for url in urls_of(service, setting):
         found = _PORT.search(url)
         if found:
             return int(found[1])
-    return usual
+    return default_port
 
 
 def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:

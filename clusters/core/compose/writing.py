@@ -56,49 +56,49 @@ def compose_up_command(spec: ClusterSpec, file: str = "") -> str:
     return up
 
 
-def build_service(made: Container, volume: str) -> dict[str, Any]:
+def build_service(container: Container, volume: str) -> dict[str, Any]:
     """The service that is this container; the file knows its volume by a key."""
     return {
-        "image": made.image,
-        **_network_keys(made),
+        "image": container.image,
+        **_network_keys(container),
         # No entry point of the image comes before etcd.
         "entrypoint": [],
-        "command": list(made.command),
+        "command": list(container.command),
         "volumes": [f"{volume}:{DATA_DIR}"],
-        "restart": made.restart,
-        **({"labels": dict(made.labels)} if made.labels else {}),
-        **_limit_keys(made.bounds),
+        "restart": container.restart,
+        **({"labels": dict(container.labels)} if container.labels else {}),
+        **_limit_keys(container.bounds),
     }
 
 
-def _network_keys(made: Container) -> dict[str, Any]:
+def _network_keys(container: Container) -> dict[str, Any]:
     """Where it is reached: on a network of containers, or as a process would be."""
-    if not made.network:
+    if not container.network:
         return {"network_mode": "host"}
-    address = {"ipv4_address": made.address} if made.address else {}
+    address = {"ipv4_address": container.address} if container.address else {}
     return {
-        "hostname": made.hostname,
-        "networks": {NETWORK: {"aliases": list(made.aliases), **address}},
-        **({"dns": list(made.name_servers)} if made.name_servers else {}),
+        "hostname": container.hostname,
+        "networks": {NETWORK: {"aliases": list(container.aliases), **address}},
+        **({"dns": list(container.name_servers)} if container.name_servers else {}),
         "ports": [
-            f"{made.bind_address}:{published}:{inside}"
-            for inside, published in made.published.items()
+            f"{container.bind_address}:{published}:{inside}"
+            for inside, published in container.published.items()
         ],
     }
 
 
-def _limit_keys(bounds: ContainerLimits) -> dict[str, Any]:
+def _limit_keys(limits: ContainerLimits) -> dict[str, Any]:
     return {
-        "cap_drop": list(bounds.dropped),
-        "security_opt": list(bounds.security),
-        "read_only": bounds.read_only,
-        "tmpfs": [f"{path}:{how}" for path, how in bounds.tmpfs.items()],
-        "pids_limit": bounds.processes,
-        **({"mem_limit": bounds.memory} if bounds.memory else {}),
-        **({"cpus": float(bounds.cpus)} if bounds.cpus else {}),
+        "cap_drop": list(limits.dropped),
+        "security_opt": list(limits.security),
+        "read_only": limits.read_only,
+        "tmpfs": [f"{path}:{options}" for path, options in limits.tmpfs.items()],
+        "pids_limit": limits.processes,
+        **({"mem_limit": limits.memory} if limits.memory else {}),
+        **({"cpus": float(limits.cpus)} if limits.cpus else {}),
         "logging": {
-            "driver": bounds.log_driver,
-            "options": dict(bounds.log_options),
+            "driver": limits.log_driver,
+            "options": dict(limits.log_options),
         },
     }
 

@@ -99,9 +99,9 @@ def explain_logs(logs: Iterable[Sequence[str]]) -> Explanation | None:
 
 def select_evidence(lines: Sequence[str], found: Explanation | None) -> tuple[str, ...]:
     """The last lines as people want to see them, with the one that says the cause."""
-    told = without_stacks(lines)
-    shown = told[-_LINES_TO_SHOW:]
-    if found is None or found.line in shown or found.line not in told:
+    entries = without_stacks(lines)
+    shown = entries[-_LINES_TO_SHOW:]
+    if found is None or found.line in shown or found.line not in entries:
         return shown
     return (found.line, *shown)
 
@@ -113,17 +113,17 @@ def without_stacks(lines: Sequence[str]) -> tuple[str, ...]:
 
 def _with_stacks(lines: Sequence[str]) -> list[tuple[str, list[str]]]:
     """Each line, with the lines of the stack that Go printed below it."""
-    told: list[tuple[str, list[str]]] = []
+    entries: list[tuple[str, list[str]]] = []
     in_stack = False
     for line in filter(str.strip, lines):
         in_stack = bool(_STACK.search(line)) or (
             in_stack and parse_json_entry(line) is None
         )
-        if in_stack and told:
-            told[-1][1].append(line)
+        if in_stack and entries:
+            entries[-1][1].append(line)
         else:
-            told.append((line, []))
-    return told
+            entries.append((line, []))
+    return entries
 
 
 def _in_priority_order(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
@@ -162,8 +162,8 @@ def _parse_line(line: str, stack: Sequence[str]) -> _Line:
 
 def _last_run(lines: list[_Line]) -> list[_Line]:
     """A log goes on over restarts; what ended an earlier run does not matter now."""
-    for words in _STARTUP_MESSAGES:
-        starts = [n for n, line in enumerate(lines) if line.text.startswith(words)]
+    for prefix in _STARTUP_MESSAGES:
+        starts = [n for n, line in enumerate(lines) if line.text.startswith(prefix)]
         if starts:
             return [*_variable_warnings(lines[: starts[-1]]), *lines[starts[-1] :]]
     return lines
@@ -171,11 +171,11 @@ def _last_run(lines: list[_Line]) -> list[_Line]:
 
 def _last_attempts(lines: list[_Line]) -> list[_Line]:
     """Of the tries to reach one address, only the last says how it is now."""
-    tries = [_CONNECT_ATTEMPT.search(line.text) for line in lines]
-    last = {found["address"]: n for n, found in enumerate(tries) if found}
+    attempts = [_CONNECT_ATTEMPT.search(line.text) for line in lines]
+    last = {found["address"]: n for n, found in enumerate(attempts) if found}
     return [
         line
-        for n, (line, found) in enumerate(zip(lines, tries, strict=True))
+        for n, (line, found) in enumerate(zip(lines, attempts, strict=True))
         if found is None or last[found["address"]] == n
     ]
 

@@ -11,12 +11,12 @@ _SIGNAL_OFFSET = 128
 _UNOBSERVED_EXIT = 255
 
 
-def describe_exit(seen: ObservedInstance) -> Text:
+def describe_exit(instance: ObservedInstance) -> Text:
     """One sentence; a code that says more than a number is translated."""
-    code = seen.exit_code
+    code = instance.exit_code
     if code is None:
         return say("The exit code is unknown.")
-    if seen.is_out_of_memory:
+    if instance.is_out_of_memory:
         return say("It was killed (SIGKILL) because it ran out of memory.")
     if code == _UNOBSERVED_EXIT:
         return say("It stopped together with its engine or machine.")
@@ -42,6 +42,6 @@ _SIGNALS = {
 }
 
 
-def format_exit_time(seen: ObservedInstance) -> str:
+def format_exit_time(instance: ObservedInstance) -> str:
     """The time in UTC, to the second; empty when it is unknown."""
-    return seen.ended_at[:19].replace("T", " ")
+    return instance.ended_at[:19].replace("T", " ")

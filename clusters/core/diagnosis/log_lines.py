@@ -91,8 +91,8 @@ def parse_json_entry(line: str) -> Mapping[str, Any] | None:
 
 
 def _from_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
-    moment = str(entry.get("ts", ""))
-    found = _TIMESTAMP.match(moment)
+    timestamp = str(entry.get("ts", ""))
+    found = _TIMESTAMP.match(timestamp)
     message = str(entry["msg"]).strip()
     if error := entry.get("error"):
         message = f"{message}: {_plain(error)}" if message else _plain(error)
@@ -103,7 +103,7 @@ def _from_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
         raw=raw,
         day=found["day"] if found else "",
         time=found["time"] if found else "",
-        is_utc=bool(_UTC.search(moment)),
+        is_utc=bool(_UTC.search(timestamp)),
         level=str(entry.get("level", "")),
         details=f"{rest[:_MAX_DETAILS_LENGTH]}…" if is_long else rest,
     )
@@ -112,13 +112,13 @@ def _from_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
 def _from_text(raw: str) -> LogLine:
     for pattern in _TEXT_FORMATS:
         if found := pattern.fullmatch(raw.strip()):
-            told = found.groupdict("")
-            level = told["level"]
+            groups = found.groupdict("")
+            level = groups["level"]
             return LogLine(
-                message=told["message"],
+                message=groups["message"],
                 raw=raw,
-                day=told.get("day", "").replace("/", "-"),
-                time=told.get("time", ""),
+                day=groups.get("day", "").replace("/", "-"),
+                time=groups.get("time", ""),
                 level=_LEVELS.get(level, level.lower()),
             )
     return LogLine(message=raw, raw=raw)

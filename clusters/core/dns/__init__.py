@@ -100,12 +100,12 @@ def domain_problem(written: str) -> Text | None:
             count=len(domain),
             most=MAX_DOMAIN_LENGTH,
         )
-    wrong = [label for label in labels if not _LABEL.fullmatch(label)]
-    if wrong:
+    invalid = [label for label in labels if not _LABEL.fullmatch(label)]
+    if invalid:
         return say(
             "“{label}” is not a valid part of a domain. Use a-z, 0-9 and hyphens, at "
             "most 63 characters between two dots; write other scripts as xn--….",
-            label=wrong[0][:60],
+            label=invalid[0][:60],
         )
     return None
 

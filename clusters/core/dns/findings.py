@@ -12,12 +12,16 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import Value, say
 
 
-def zone_findings(zone: Zone, seen: Mapping[str, ObservedZone]) -> tuple[Finding, ...]:
+def zone_findings(
+    zone: Zone, observed: Mapping[str, ObservedZone]
+) -> tuple[Finding, ...]:
     """What each name server says, by its address; a member may ask any of them."""
-    heard = {server: said for server, said in seen.items() if not said.code}
+    answering = {
+        server: answer for server, answer in observed.items() if not answer.code
+    }
     # A member waits for a silent server, and then asks the next.
-    level = FindingLevel.WARN if heard else FindingLevel.BLOCK
-    silent = tuple(
+    level = FindingLevel.WARN if answering else FindingLevel.BLOCK
+    unresponsive = tuple(
         Finding(
             code=said.code,
             level=level,
@@ -25,55 +29,66 @@ def zone_findings(zone: Zone, seen: Mapping[str, ObservedZone]) -> tuple[Finding
             advice=said.advice,
             data={"server": server},
         )
-        for server, said in seen.items()
+        for server, said in observed.items()
         if said.code
     )
     alike: dict[str, list[str]] = {}
-    for server, said in heard.items():
-        alike.setdefault(_comparison_key(zone, said), []).append(server)
-    sides = list(alike.values())
-    parted = (_disagreement(sides),) if sides[1:] else ()
+    for server, answer in answering.items():
+        alike.setdefault(_comparison_key(zone, answer), []).append(server)
+    groups = list(alike.values())
+    disagreement = (_disagreement(groups),) if groups[1:] else ()
     compared = (
-        f for side in sides for f in compare_zone(zone, heard[side[0]], ", ".join(side))
+        f
+        for side in groups
+        for f in compare_zone(zone, answering[side[0]], ", ".join(side))
     )
-    return (*silent, *parted, *compared)
+    return (*unresponsive, *disagreement, *compared)
 
 
-def compare_zone(zone: Zone, seen: ObservedZone, server: str) -> tuple[Finding, ...]:
+def compare_zone(
+    zone: Zone, observed: ObservedZone, server: str
+) -> tuple[Finding, ...]:
     """Target, address and port of each record, one by one."""
-    said = (*_record_findings(zone, seen, server), *https_findings(zone, seen, server))
-    is_wrong = any(finding.level == FindingLevel.BLOCK for finding in said)
+    findings = (
+        *_record_findings(zone, observed, server),
+        *https_findings(zone, observed, server),
+    )
+    is_wrong = any(finding.level == FindingLevel.BLOCK for finding in findings)
     passed = () if is_wrong else (_complete(zone, server),)
-    return (*passed, *said, *_client_findings(zone, seen, server))
+    return (*passed, *findings, *_client_findings(zone, observed, server))
 
 
-def _comparison_key(zone: Zone, seen: ObservedZone) -> str:
+def _comparison_key(zone: Zone, observed: ObservedZone) -> str:
     """What decides a first start, to be compared between servers."""
-    services = [seen.srv.get(name, ()) for name in (zone.server_name, zone.https_name)]
-    return repr((services, sorted(seen.addresses.items())))
+    services = [
+        observed.srv.get(name, ()) for name in (zone.server_name, zone.https_name)
+    ]
+    return repr((services, sorted(observed.addresses.items())))
 
 
-def _record_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
-    yield from srv_findings(zone, seen, server)
+def _record_findings(
+    zone: Zone, observed: ObservedZone, server: str
+) -> Iterator[Finding]:
+    yield from srv_findings(zone, observed, server)
     wanted: dict[str, set[str]] = {}
     for record in address_records(zone):
         wanted.setdefault(record.name, set()).add(record.address)
     for name, addresses in wanted.items():
-        yield from _address_findings(name, addresses, seen, server)
+        yield from _address_findings(name, addresses, observed, server)
 
 
 def _address_findings(
-    name: str, wanted: set[str], seen: ObservedZone, server: str
+    name: str, wanted: set[str], observed: ObservedZone, server: str
 ) -> Iterator[Finding]:
-    got = seen.addresses.get(name, ())
+    got = observed.addresses.get(name, ())
     values: dict[str, Value] = {
         "server": server,
         "name": name,
         "wanted": ", ".join(sorted(wanted)),
         "got": ", ".join(got),
     }
-    if name in seen.refused:
-        yield _refused(name, seen, server)
+    if name in observed.refused:
+        yield _refused(name, observed, server)
     elif not got:
         text = say(
             "{server} has no A record for {name}. That member would not start, and "
@@ -97,7 +112,7 @@ def _address_findings(
         yield blocking_finding(server, name, "address_wrong", text, advice)
 
 
-def _refused(name: str, seen: ObservedZone, server: str) -> Finding:
+def _refused(name: str, observed: ObservedZone, server: str) -> Finding:
     return blocking_finding(
         server,
         name,
@@ -105,16 +120,18 @@ def _refused(name: str, seen: ObservedZone, server: str) -> Finding:
         say(
             "{server} answers {word} for {name}.",
             server=server,
-            word=seen.refused[name],
+            word=observed.refused[name],
             name=name,
         ),
         say("Check that it serves this domain or forwards queries for it."),
     )
 
 
-def _client_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
+def _client_findings(
+    zone: Zone, observed: ObservedZone, server: str
+) -> Iterator[Finding]:
     name = zone.client_name
-    got = {(record.target, record.port) for record in seen.srv.get(name, ())}
+    got = {(record.target, record.port) for record in observed.srv.get(name, ())}
     wanted = {(record.target, record.port) for record in client_records(zone)}
     if got == wanted:
         return
@@ -152,15 +169,15 @@ def _complete(zone: Zone, server: str) -> Finding:
 
 
 def _disagreement(groups: list[list[str]]) -> Finding:
-    sides = " / ".join(", ".join(servers) for servers in groups)
+    servers_by_answer = " / ".join(", ".join(servers) for servers in groups)
     return Finding(
         code="dns_disagree",
         level=FindingLevel.BLOCK,
         text=say(
             "The name servers give different answers: {sides}. Each member uses the "
             "first one that answers, so the members would expect different clusters.",
-            sides=sides,
+            sides=servers_by_answer,
         ),
         advice=say("Wait until all of them have the current zone, or use only one."),
-        data={"sides": sides},
+        data={"sides": servers_by_answer},
     )

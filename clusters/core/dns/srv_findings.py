@@ -29,50 +29,54 @@ def blocking_finding(
     )
 
 
-def srv_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
+def srv_findings(zone: Zone, observed: ObservedZone, server: str) -> Iterator[Finding]:
     """What is wrong with the records by which members find their peers."""
-    there = seen.srv.get(zone.server_name, ())
-    ends = Counter((record.target, record.port) for record in there)
+    records = observed.srv.get(zone.server_name, ())
+    targets = Counter((record.target, record.port) for record in records)
     yield from (
-        _duplicate(zone, server, end, count) for end, count in ends.items() if count > 1
+        _duplicate(zone, server, end, count)
+        for end, count in targets.items()
+        if count > 1
     )
     members = {(m.fqdn, m.peer_port): m for m in zone.members}
     extra = [
         SrvRecord(name=zone.server_name, target=target, port=port)
-        for target, port in ends
+        for target, port in targets
         if (target, port) not in members
     ]
     for record in server_records(zone):
-        if (record.target, record.port) in ends:
+        if (record.target, record.port) in targets:
             continue
         member = members[record.target, record.port]
-        near = _find_mistyped_record(member, extra, seen)
+        near = _find_mistyped_record(member, extra, observed)
         if near is None:
             yield _missing(record, member, server)
             continue
         extra.remove(near)
         yield _wrong(near, member, server)
-    yield from (_extra(record, seen, server) for record in extra)
+    yield from (_extra(record, observed, server) for record in extra)
 
 
-def https_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Finding]:
+def https_findings(
+    zone: Zone, observed: ObservedZone, server: str
+) -> Iterator[Finding]:
     """Records of https peers beside those of http peers: etcd adds them up."""
     name = zone.https_name
-    there = seen.srv.get(name, ())
-    alive = [record for record in there if seen.addresses.get(record.target)]
-    if not there:
+    records = observed.srv.get(name, ())
+    resolvable = [record for record in records if observed.addresses.get(record.target)]
+    if not records:
         return
     yield Finding(
         code="srv_https_too",
-        level=FindingLevel.BLOCK if alive else FindingLevel.WARN,
+        level=FindingLevel.BLOCK if resolvable else FindingLevel.WARN,
         text=say(
             "{server} also has SRV records {name}: {count} in total, {alive} with an "
             "address. etcd counts each one with an address as another member and "
             "waits for it.",
             server=server,
             name=name,
-            count=len(there),
-            alive=len(alive),
+            count=len(records),
+            alive=len(resolvable),
         ),
         advice=_REMOVE_ADVICE,
         data={"server": server, "name": name},
@@ -80,14 +84,14 @@ def https_findings(zone: Zone, seen: ObservedZone, server: str) -> Iterator[Find
 
 
 def _find_mistyped_record(
-    member: ZoneMember, extra: Sequence[SrvRecord], seen: ObservedZone
+    member: ZoneMember, extra: Sequence[SrvRecord], observed: ObservedZone
 ) -> SrvRecord | None:
     """The record that somebody wrote for this member, but with a mistake."""
     for record in extra:
         if record.target == member.fqdn:
             return record
     for record in extra:
-        addresses = seen.addresses.get(record.target, ())
+        addresses = observed.addresses.get(record.target, ())
         if record.port == member.peer_port and member.address in addresses:
             return record
     return None
@@ -153,14 +157,14 @@ def _wrong_port(got: SrvRecord, member: ZoneMember, server: str) -> Finding:
     )
 
 
-def _extra(record: SrvRecord, seen: ObservedZone, server: str) -> Finding:
+def _extra(record: SrvRecord, observed: ObservedZone, server: str) -> Finding:
     values: dict[str, Value] = {
         "server": server,
         "name": record.name,
         "target": record.target,
         "port": record.port,
     }
-    if seen.addresses.get(record.target):
+    if observed.addresses.get(record.target):
         text = say(
             "{server}: an SRV record {name} points to {target}:{port}, which is not a "
             "member of this cluster. etcd would wait for this additional member.",

@@ -18,18 +18,18 @@ from clusters.core.topology import quorum
 
 
 def restore_rollback_target(
-    now: ClusterSpec, planned: ClusterSpec, stopped: Collection[str]
+    current: ClusterSpec, planned: ClusterSpec, stopped: Collection[str]
 ) -> ClusterSpec:
     """The definition as it still is, for the members that were stopped; what was
     restored is to go."""
-    known = {old.volume for old in now.old_data}
-    known |= {now.volume(member) for member in now.peers}
+    known = {old.volume for old in current.old_data}
+    known |= {current.volume(member) for member in current.peers}
     new = (
         OldData(member=member.name, host=member.host, volume=planned.volume(member))
         for member in planned.voters
         if planned.volume(member) not in known
     )
-    return replace(now, named=tuple(stopped), old_data=(*now.old_data, *new))
+    return replace(current, named=tuple(stopped), old_data=(*current.old_data, *new))
 
 
 def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -37,10 +37,10 @@ def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     serves alone. Whose data was gone before stays away."""
     stopped = {member.name for member in spec.about}
     found = members_with_instance(spec, observed)
-    there = [m for m in found if m.name in stopped]
-    kept = [m for m in spec.about if _has_data(spec, m, observed)]
+    existing = [m for m in found if m.name in stopped]
+    intact = [m for m in spec.about if _has_data(spec, m, observed)]
     cause = say("rolling back the change")
-    started = [member for member in kept if not member.is_stopped]
+    started = [member for member in intact if not member.is_stopped]
     awaited = started if len(started) >= quorum(spec.size) else []
     dropped = [
         Step(
@@ -49,13 +49,15 @@ def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         for old in spec.old_data
         if not old.since
     ]
-    gone = [member_step(member, StepKind.REMOVE_MEMBER, cause) for member in there]
+    removals = [
+        member_step(member, StepKind.REMOVE_MEMBER, cause) for member in existing
+    ]
     waits = [
         member_step(m, StepKind.AWAIT_MEMBER, say("the member must serve again"))
         for m in awaited
     ]
-    policies = restart_policy_steps(spec, kept)
-    return in_phases((gone, *start_phases(kept), policies, dropped, waits))
+    policies = restart_policy_steps(spec, intact)
+    return in_phases((removals, *start_phases(intact), policies, dropped, waits))
 
 
 def plan_keep_restored(spec: ClusterSpec) -> Plan:

@@ -25,8 +25,8 @@ def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> Clus
         following = min(step.turn, len(spec.rounds) - 1)
         return replace(spec, options=spec.rounds[following])
     if step.kind == StepKind.REMOVE_OLD_DATA:
-        kept = (old for old in spec.old_data if old.volume != step.target)
-        return replace(spec, old_data=tuple(kept))
+        remaining = (old for old in spec.old_data if old.volume != step.target)
+        return replace(spec, old_data=tuple(remaining))
     member = next((m for m in spec.members if m.name == step.target), None)
     if member is None:
         return spec

@@ -18,8 +18,8 @@ DNS_PIN = ":dns"
 
 def get_discovery_target(spec: ClusterSpec) -> str:
     """Where members meet, by the name under which people know it."""
-    ticket = spec.ticket
-    return ticket.store or ticket.service or ticket.domain or origin_of(ticket.url)
+    config = spec.ticket
+    return config.store or config.service or config.domain or origin_of(config.url)
 
 
 def discovery_check_steps(spec: ClusterSpec) -> Iterator[Step]:
@@ -103,31 +103,31 @@ def dns_refresh_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[
 
     Only clients ask it: members have their names from the engine.
     """
-    seen = observed.hosts.get(spec.hosts[0])
-    if not spec.has_own_dns or seen is None or not seen.facts.usable:
+    host = observed.hosts.get(spec.hosts[0])
+    if not spec.has_own_dns or host is None or not host.facts.usable:
         return
     cause = say("clients look up the members there")
     yield _dns_step(spec, StepKind.REMOVE_DNS, cause)
-    yield from _dns_steps(spec, replace(observed, hosts=_without_dns(seen)))
+    yield from _dns_steps(spec, replace(observed, hosts=_without_dns(host)))
 
 
-def _without_dns(seen: ObservedHost) -> dict[str, ObservedHost]:
-    return {seen.name: replace(seen, dns=None)}
+def _without_dns(host: ObservedHost) -> dict[str, ObservedHost]:
+    return {host.name: replace(host, dns=None)}
 
 
 def _store_step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
-    ticket = spec.ticket
-    return Step(kind=kind, target=ticket.store, host=ticket.attach_on, cause=cause)
+    config = spec.ticket
+    return Step(kind=kind, target=config.store, host=config.attach_on, cause=cause)
 
 
 def _dns_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    seen = observed.hosts.get(spec.hosts[0])
-    if seen is None or seen.dns_image is None:
+    host = observed.hosts.get(spec.hosts[0])
+    if host is None or host.dns_image is None:
         cause = say("{host} does not have the name server's image", host=spec.hosts[0])
         yield Step(
             kind=StepKind.PULL_IMAGE, target=DNS_IMAGE, host=spec.hosts[0], cause=cause
         )
-    if seen is None or seen.dns is None:
+    if host is None or host.dns is None:
         yield _dns_step(
             spec, StepKind.CREATE_DNS, say("members look up SRV records there")
         )

@@ -12,8 +12,8 @@ def image_steps(
     spec: ClusterSpec, host: str, observed: ObservedCluster
 ) -> Iterator[Step]:
     """Have the release on a host before anything is changed."""
-    seen = observed.hosts.get(host)
-    if seen is None or seen.image is None:
+    observed_host = observed.hosts.get(host)
+    if observed_host is None or observed_host.image is None:
         cause = say("{host} does not have the image", host=host)
         if not spec.capabilities.images:
             cause = say("not installed on {host}", host=host)

@@ -65,7 +65,7 @@ def with_alignment(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec
 
 def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Let go whom nobody has asked for, and let in again who is missing."""
-    strangers = (
+    removals = (
         Step(
             kind=StepKind.REMOVE_UNKNOWN_MEMBER,
             target=identity,
@@ -73,34 +73,34 @@ def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         )
         for identity in spec.strangers
     )
-    again = (
+    rejoins = (
         step
         for member in spec.peers
         if member.waits_to_join and member.counts
         for step in replacement_steps(spec, member, observed)
     )
-    return in_sequence((*strangers, *again, *plan_membership_change(spec, observed)))
+    return in_sequence((*removals, *rejoins, *plan_membership_change(spec, observed)))
 
 
 def plan_membership_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Let go whoever a change that did not succeed has let in."""
-    return in_sequence(_leave_steps(spec, observed, is_way_back=True))
+    return in_sequence(_leave_steps(spec, observed, is_rollback=True))
 
 
 def membership_rollback_target(
-    now: ClusterSpec, planned: ClusterSpec, _stopped: Collection[str]
+    current: ClusterSpec, planned: ClusterSpec, _stopped: Collection[str]
 ) -> ClusterSpec:
     """The definition from which an unfinished change is taken back.
 
     Whoever does not vote yet goes. So does one voter more if their number would stay
     even: a crash there is twice as likely, and none is survived.
     """
-    going = [member.name for member in now.peers if not member.counts]
-    voters = [member.name for member in now.peers if member.counts]
+    leaving = [member.name for member in current.peers if not member.counts]
+    voters = [member.name for member in current.peers if member.counts]
     if len(voters) % 2 == 0 and len(voters) != planned.size:
         next_one = (name for name in planned.named if name in voters)
-        going.append(next(next_one, voters[-1]))
-    return replace(now, named=tuple(going))
+        leaving.append(next(next_one, voters[-1]))
+    return replace(current, named=tuple(leaving))
 
 
 def plan_move_leader(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
@@ -129,24 +129,24 @@ def plan_restart(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def _leave_steps(
-    spec: ClusterSpec, observed: ObservedCluster, *, is_way_back: bool = False
+    spec: ClusterSpec, observed: ObservedCluster, *, is_rollback: bool = False
 ) -> Iterator[Step]:
     """etcd ends a member that it forgets: its engine must not start it again."""
     cause = say("the member is being removed")
-    if is_way_back:
+    if is_rollback:
         cause = say("rolling back the change")
     for member in spec.about:
         host = observed.hosts.get(member.host)
-        is_there = host is not None and host.facts.usable
+        is_reachable = host is not None and host.facts.usable
         yield member_step(
             member, StepKind.HAND_OVER, say("shortens the pause in writes")
         )
-        if is_there and spec.capabilities.restarts_members:
+        if is_reachable and spec.capabilities.restarts_members:
             yield member_step(member, StepKind.UNSET_RESTART_POLICY, cause)
         yield member_step(member, StepKind.LEAVE_CLUSTER, cause)
-        if is_there:
+        if is_reachable:
             yield member_step(member, StepKind.REMOVE_MEMBER, cause)
-        if is_there and is_way_back and member.role == Role.LEARNER:
+        if is_reachable and is_rollback and member.role == Role.LEARNER:
             yield member_step(
                 member, StepKind.REMOVE_VOLUME, say("the member never became a voter")
             )

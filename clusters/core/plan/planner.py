@@ -102,8 +102,8 @@ def restartable_members(
 def can_have_quorum(spec: ClusterSpec, observed: ObservedCluster) -> bool:
     """Whether enough voters are left, counting those on hosts that are away."""
     members = [member for member in spec.voters if not member.waits_to_join]
-    left = [member for member in members if not _is_gone(spec, member, observed)]
-    return len(left) >= quorum(len(members))
+    remaining = [member for member in members if not _is_gone(spec, member, observed)]
+    return len(remaining) >= quorum(len(members))
 
 
 def _is_gone(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -> bool:
@@ -150,8 +150,8 @@ def _host_steps(
     yield from image_steps(spec, host, observed)
     if not spec.capabilities.networks:
         return
-    seen = observed.hosts.get(host)
-    if spec.owns_network and (seen is None or seen.network is None):
+    observed_host = observed.hosts.get(host)
+    if spec.owns_network and (observed_host is None or observed_host.network is None):
         cause = say("members reach one another by name")
         yield Step(
             kind=StepKind.CREATE_NETWORK,
@@ -159,7 +159,7 @@ def _host_steps(
             host=host,
             cause=cause,
         )
-    if seen is not None and seen.panel_inside:
+    if observed_host is not None and observed_host.panel_inside:
         cause = say(
             "the panel runs in a container on this engine and connects to "
             "members by name"
@@ -170,14 +170,16 @@ def _host_steps(
 
 
 def _member_steps(
-    spec: ClusterSpec, member: MemberSpec, seen: ObservedHost | None
+    spec: ClusterSpec, member: MemberSpec, observed_host: ObservedHost | None
 ) -> Iterator[Step]:
-    instance = seen.instances.get(spec.instance(member)) if seen else None
+    instance = (
+        observed_host.instances.get(spec.instance(member)) if observed_host else None
+    )
     if instance is None:
         if spec.snapshot and member.role == Role.VOTER:
             cause = say("holds the snapshot's data")
             yield member_step(member, StepKind.RESTORE_DATA, cause)
-        elif seen is None or spec.volume(member) not in seen.volumes:
+        elif observed_host is None or spec.volume(member) not in observed_host.volumes:
             yield member_step(
                 member, StepKind.CREATE_VOLUME, say("stores the member's data")
             )
@@ -216,10 +218,10 @@ def _removal_steps(
 
 
 def _network_removal(
-    spec: ClusterSpec, host: str, seen: ObservedHost | None, cause: Text
+    spec: ClusterSpec, host: str, observed_host: ObservedHost | None, cause: Text
 ) -> Iterator[Step]:
     """The cluster's own network; an existing one may serve the panel and others."""
-    if seen is not None and seen.panel_inside:
+    if observed_host is not None and observed_host.panel_inside:
         yield Step(
             kind=StepKind.LEAVE_NETWORK,
             target=spec.network_name,

@@ -23,15 +23,15 @@ def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """The same with what the surviving members have, which is yet to be copied; with a
     snapshot where nobody has survived.
 
-    Members whose host is away are at the `places` that were chosen for them.
+    Members whose host is away are at the `locations` that were chosen for them.
     """
-    places = request.get("places", {})
-    members = (replace(m, **places.get(m.name, {})) for m in spec.members)
+    locations = request.get("places", {})
+    members = (replace(m, **locations.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)
-    then = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request})
+    target = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request})
     # The hosts that are away are asked once more before their data is given up.
-    return replace(then, old_data=collect_old_data(spec, then))
+    return replace(target, old_data=collect_old_data(spec, target))
 
 
 def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -46,9 +46,9 @@ def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 def _new_hosts(spec: ClusterSpec) -> tuple[str, ...]:
     """Those on which no member was before."""
-    were = {(old.member, old.host) for old in spec.old_data}
+    previous = {(old.member, old.host) for old in spec.old_data}
     return tuple(
         host
         for host in spec.hosts
-        if all((member.name, host) not in were for member in spec.on(host))
+        if all((member.name, host) not in previous for member in spec.on(host))
     )

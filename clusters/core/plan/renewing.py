@@ -25,12 +25,12 @@ def with_new_settings(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterS
     all_rounds = plan_option_rounds(
         spec.options, request.get("options_then", spec.options)
     )
-    then = replace(spec, **request.get("container_then", {}))
+    target = replace(spec, **request.get("container_then", {}))
     return replace(
-        with_target_members(then, request),
+        with_target_members(target, request),
         options=all_rounds[0],
         rounds=all_rounds,
-        has_new_image=then.image != spec.image,
+        has_new_image=target.image != spec.image,
         has_new_quota=all_rounds[-1].get(QUOTA) != spec.options.get(QUOTA),
     )
 
@@ -47,19 +47,19 @@ def plan_configure(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def recreate_rollback_target(
-    now: ClusterSpec, _planned: ClusterSpec, stopped: Collection[str]
+    current: ClusterSpec, _planned: ClusterSpec, stopped: Collection[str]
 ) -> ClusterSpec:
     """The definition as it still is, for the members that are different by now.
     Who was stopped last may not have come back, so it is the first."""
-    return replace(now, named=tuple(stopped))
+    return replace(current, named=tuple(stopped))
 
 
 def turn_rollback_target(
-    now: ClusterSpec, planned: ClusterSpec, turn: Turn
+    current: ClusterSpec, planned: ClusterSpec, turn: Turn
 ) -> ClusterSpec:
     """The definition as it was for one member before this turn of it."""
-    options = planned.rounds[turn.number - 2] if turn.number > 1 else now.options
-    return replace(now, options=options, named=(turn.member,))
+    options = planned.rounds[turn.number - 2] if turn.number > 1 else current.options
+    return replace(current, options=options, named=(turn.member,))
 
 
 def plan_recreate_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -80,8 +80,8 @@ def _round_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]
     cause = say("applying the new settings")
     for number in range(len(spec.rounds)):
         for member in spec.about:
-            seen = observed if number == 0 else None
-            yield from recreate_steps(spec, member, seen, cause)
+            round_observed = observed if number == 0 else None
+            yield from recreate_steps(spec, member, round_observed, cause)
         yield Step(
             kind=StepKind.COMMIT_OPTIONS,
             target=spec.name,

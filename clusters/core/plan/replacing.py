@@ -38,8 +38,8 @@ def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSp
         initial_cluster="",
         volume=next_volume(volume),
     )
-    left = OldData(member=old.name, host=old.host, volume=volume)
-    return replace(with_member(spec, new), old_data=(*spec.old_data, left))
+    old_data = OldData(member=old.name, host=old.host, volume=volume)
+    return replace(with_member(spec, new), old_data=(*spec.old_data, old_data))
 
 
 def plan_replace(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

@@ -50,25 +50,25 @@ def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     All identities are new, so that no old member can join by mistake. An undo that an
     older panel enqueued has only `earlier`.
     """
-    mark = request.get("mark") or spec_hash({"token": spec.token})[:6]
-    members = (_with_volume(spec, member, mark) for member in spec.members)
+    suffix = request.get("mark") or spec_hash({"token": spec.token})[:6]
+    members = (_with_volume(spec, member, suffix) for member in spec.members)
     return replace(
         with_computed_size(replace(spec, members=tuple(members))),
-        token=f"{spec.name}-{mark}",
+        token=f"{spec.name}-{suffix}",
         snapshot=request.get("snapshot", PRE_RESTORE_DATA),
         raises_revision=request.get("raise_revision", True),
         saves_earlier=bool(request.get("earlier")),
     )
 
 
-def _with_volume(spec: ClusterSpec, member: MemberSpec, mark: str) -> MemberSpec:
+def _with_volume(spec: ClusterSpec, member: MemberSpec, suffix: str) -> MemberSpec:
     if member.role == Role.PROXY:
         return member
     return replace(
         member,
         role=Role.VOTER,
         etcd_id="",
-        volume=f"{volume_name(spec.name, member.name)}-{mark}",
+        volume=f"{volume_name(spec.name, member.name)}-{suffix}",
         initial_cluster="",
         counts=True,
         is_stopped=False,
@@ -78,7 +78,7 @@ def _with_volume(spec: ClusterSpec, member: MemberSpec, mark: str) -> MemberSpec
 def collect_old_data(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, ...]:
     """All old data once members work with other volumes."""
     used = {after.volume(member) for member in after.voters}
-    left = (
+    previous = (
         OldData(
             member=member.name,
             host=member.host,
@@ -88,7 +88,7 @@ def collect_old_data(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, 
         for member in before.peers
         if not member.waits_to_join
     )
-    return tuple(old for old in (*before.old_data, *left) if old.volume not in used)
+    return tuple(old for old in (*before.old_data, *previous) if old.volume not in used)
 
 
 def plan_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

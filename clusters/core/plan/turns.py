@@ -72,9 +72,11 @@ def split_into_turns(
     found: list[Turn] = []
     numbered = enumerate(plan)
     for (target, host), group in groupby(numbered, lambda x: (x[1].target, x[1].host)):
-        places = [place for place, _step in group]
+        indexes = [index for index, _step in group]
         if host and target in members:
             number = 1 + sum(turn.member == target for turn in found)
-            turn = Turn(member=target, first=places[0], last=places[-1], number=number)
+            turn = Turn(
+                member=target, first=indexes[0], last=indexes[-1], number=number
+            )
             found.append(turn)
     return tuple(found)

@@ -25,9 +25,9 @@ def with_requested_version(
 ) -> ClusterSpec:
     """The definition with the release that was asked for."""
     version = request.get("version_then", spec.version)
-    then = with_version(spec, version, request.get("image_then", ""))
-    then = with_safety_snapshot(with_target_members(then, request), request)
-    return replace(then, former_version=spec.version)
+    target = with_version(spec, version, request.get("image_then", ""))
+    target = with_safety_snapshot(with_target_members(target, request), request)
+    return replace(target, former_version=spec.version)
 
 
 def plan_upgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:

@@ -48,11 +48,11 @@ class EngineAddress:
     def display_url(self) -> Value:
         return self.format_location(self.url)
 
-    def format_location(self, place: str) -> Value:
+    def format_location(self, location: str) -> Value:
         """A place for people, who may not know that a context has it."""
         if not self.context:
-            return place
-        return say("{place} (Docker context {name})", place=place, name=self.context)
+            return location
+        return say("{place} (Docker context {name})", place=location, name=self.context)
 
 
 def find_engine(
@@ -65,9 +65,9 @@ def find_engine(
         if context is None:
             return EngineAddress(url=f"{UNIX}{_default_socket(environ)}")
         return _build_address(context.host, context.certificates, context)
-    named = environ.get("DOCKER_CERT_PATH")
-    if certificates is None and named:
-        certificates = Path(named)
+    cert_path = environ.get("DOCKER_CERT_PATH")
+    if certificates is None and cert_path:
+        certificates = Path(cert_path)
     has_tls = environ.get("DOCKER_TLS_VERIFY") or environ.get("DOCKER_TLS")
     if certificates is None and has_tls:
         certificates = config_dir(environ)
@@ -75,9 +75,11 @@ def find_engine(
 
 
 def _default_socket(environ: Mapping[str, str]) -> Path:
-    there = [path for path in _candidate_sockets(environ) if os.access(path, os.F_OK)]
-    usable = [path for path in there if os.access(path, os.R_OK | os.W_OK)]
-    return next(iter(usable or there), DEFAULT_SOCKET)
+    existing = [
+        path for path in _candidate_sockets(environ) if os.access(path, os.F_OK)
+    ]
+    usable = [path for path in existing if os.access(path, os.R_OK | os.W_OK)]
+    return next(iter(usable or existing), DEFAULT_SOCKET)
 
 
 def _candidate_sockets(environ: Mapping[str, str]) -> Iterator[Path]:
@@ -97,6 +99,6 @@ def _build_address(
         return EngineAddress(url=url, context=name)
     engine = EngineAddress(url=url, certificates=certificates, context=name)
     tls.validate_certificates(
-        engine.display_url, certificates, context, is_near=is_local_url(url)
+        engine.display_url, certificates, context, is_local=is_local_url(url)
     )
     return engine

@@ -19,14 +19,14 @@ def negotiate_version(version: Any, engine: EngineAddress) -> str:
     """The newest version of the API that both sides know."""
     if not isinstance(version, dict) or not version.get("ApiVersion"):
         raise not_an_engine_error(engine)
-    theirs = str(version["ApiVersion"])
-    if _parse_version(theirs) < _parse_version(MIN_API_VERSION):
+    engine_api = str(version["ApiVersion"])
+    if _parse_version(engine_api) < _parse_version(MIN_API_VERSION):
         raise BackendError(
             say(
                 "Docker Engine {version} is too old: it supports API {api}, but the "
                 "panel needs {oldest}.",
                 version=str(version.get("Version", "?")),
-                api=theirs,
+                api=engine_api,
                 oldest=MIN_API_VERSION,
             ),
             code="docker_too_old",
@@ -45,7 +45,7 @@ def negotiate_version(version: Any, engine: EngineAddress) -> str:
             code="docker_too_new",
             advice=say("Upgrade the panel."),
         )
-    return min(theirs, MAX_API_VERSION, key=_parse_version)
+    return min(engine_api, MAX_API_VERSION, key=_parse_version)
 
 
 def _parse_version(version: str) -> tuple[int, ...]:

@@ -62,11 +62,11 @@ def pack_stream(
     yield entry.tobuf()
     current = 0
     with file.open("rb") as opened:
-        while piece := opened.read(_CHUNK_SIZE):
+        while chunk := opened.read(_CHUNK_SIZE):
             if stop():
                 raise restore_stopped_error()
-            yield piece
-            current += len(piece)
+            yield chunk
+            current += len(chunk)
             progress({"current": current, "total": total, "unit": "bytes"})
     # To a whole block, and two empty ones for the end.
     yield bytes(-current % tarfile.BLOCKSIZE + 2 * tarfile.BLOCKSIZE)
@@ -75,8 +75,8 @@ def pack_stream(
 def unpack_single_file(packed: Iterable[bytes]) -> Iterator[bytes]:
     """That of the one file in an archive, which is never whole in memory."""
     for _, file in iter_entries(packed):
-        while file is not None and (piece := file.read(_CHUNK_SIZE)):
-            yield piece
+        while file is not None and (chunk := file.read(_CHUNK_SIZE)):
+            yield chunk
 
 
 def iter_entries(
@@ -93,34 +93,34 @@ def iter_entries(
 class _ChunkReader(io.RawIOBase):
     """Pieces as something that is read."""
 
-    def __init__(self, pieces: Iterable[bytes]) -> None:
-        self._chunks = iter(pieces)
+    def __init__(self, chunks: Iterable[bytes]) -> None:
+        self._chunks = iter(chunks)
         self._buffer = bytearray()
 
     def read(self, size: int = -1) -> bytes:
         while size < 0 or len(self._buffer) < size:
-            piece = next(self._chunks, b"")
-            if not piece:
+            chunk = next(self._chunks, b"")
+            if not chunk:
                 size = len(self._buffer)
-            self._buffer += piece
+            self._buffer += chunk
         read = bytes(self._buffer[:size])
         del self._buffer[:size]
         return read
 
 
 def _pack(files: Mapping[str, str], modes: tuple[int, int]) -> bytes:
-    for_folders, for_files = modes
+    folder_mode, file_mode = modes
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
-        inside = {p for name in files for p in PurePosixPath(name).parents}
-        for folder in sorted(inside - {PurePosixPath()}):
+        parents = {p for name in files for p in PurePosixPath(name).parents}
+        for folder in sorted(parents - {PurePosixPath()}):
             entry = tarfile.TarInfo(str(folder))
-            entry.type, entry.mode = tarfile.DIRTYPE, for_folders
+            entry.type, entry.mode = tarfile.DIRTYPE, folder_mode
             archive.addfile(entry)
         for name, text in files.items():
             content = text.encode()
             entry = tarfile.TarInfo(name)
-            entry.size, entry.mode = len(content), for_files
+            entry.size, entry.mode = len(content), file_mode
             archive.addfile(entry, io.BytesIO(content))
     return packed.getvalue()
 

@@ -55,13 +55,13 @@ class Client(docker.APIClient):
         """Ask for a sign of life, with little patience."""
         self.get(f"{self.base_url}/_ping", timeout=(CONNECT_SECONDS, PING_SECONDS))
 
-    def begin_pull(self, name: str, tag: str, silence: float) -> requests.Response:
+    def begin_pull(self, name: str, tag: str, read_timeout: float) -> requests.Response:
         """As the SDK's `pull`, which would wait for ever for a stalled registry."""
         response = self.post(
             f"{self.base_url}/v{self.api_version}/images/create",
             params={"fromImage": name, "tag": tag},
             headers=self._registry_auth_headers(name),
-            timeout=(CONNECT_SECONDS, silence),
+            timeout=(CONNECT_SECONDS, read_timeout),
             stream=True,
         )
         if not response.ok:
@@ -72,14 +72,14 @@ class Client(docker.APIClient):
 
     def stop_container(self, container: str, seconds: int) -> None:
         """As the SDK's `stop`, which adds seconds to a time limit that is a pair."""
-        answer = self.post(
+        response = self.post(
             f"{self.base_url}/v{self.api_version}/containers/{container}/stop",
             params={"t": seconds},
             timeout=(CONNECT_SECONDS, seconds + PING_SECONDS),
         )
-        if not answer.ok and answer.status_code != requests.codes.not_modified:
+        if not response.ok and response.status_code != requests.codes.not_modified:
             docker.errors.create_api_error_from_http_exception(
-                requests.HTTPError(response=answer)
+                requests.HTTPError(response=response)
             )
 
     def exec_command(
@@ -90,58 +90,60 @@ class Client(docker.APIClient):
         environment: dict[str, str],
     ) -> tuple[int, str]:
         """Run a program in a container: its exit code, and all that it says."""
-        made = self.exec_create(container, command, tty=True, environment=environment)
-        answer = self.post(
-            f"{self.base_url}/v{self.api_version}/exec/{made['Id']}/start",
+        execution = self.exec_create(
+            container, command, tty=True, environment=environment
+        )
+        response = self.post(
+            f"{self.base_url}/v{self.api_version}/exec/{execution['Id']}/start",
             json={"Detach": False, "Tty": True},
             timeout=(CONNECT_SECONDS, seconds + PING_SECONDS),
         )
-        if not answer.ok:
+        if not response.ok:
             docker.errors.create_api_error_from_http_exception(
-                requests.HTTPError(response=answer)
+                requests.HTTPError(response=response)
             )
-        code = self.exec_inspect(made["Id"])["ExitCode"]
-        return (1 if code is None else code), answer.text
+        code = self.exec_inspect(execution["Id"])["ExitCode"]
+        return (1 if code is None else code), response.text
 
     def has_path(self, container: str, path: str) -> bool:
         """Whether there is such a file or folder in a container, running or not."""
         url = f"{self.base_url}/v{self.api_version}/containers/{container}/archive"
-        answer = self.head(url, params={"path": path}, timeout=self.timeout)
-        if answer.ok or answer.status_code == requests.codes.not_found:
-            return answer.ok
+        response = self.head(url, params={"path": path}, timeout=self.timeout)
+        if response.ok or response.status_code == requests.codes.not_found:
+            return response.ok
         # The answer to a HEAD has no words: asked for the content, it says why not.
         with self.get(
             url, params={"path": path}, timeout=self.timeout, stream=True
-        ) as told:
-            if not (told.ok or _NO_SOURCE.search(told.text)):
+        ) as get_response:
+            if not (get_response.ok or _NO_SOURCE.search(get_response.text)):
                 docker.errors.create_api_error_from_http_exception(
-                    requests.HTTPError(response=told)
+                    requests.HTTPError(response=get_response)
                 )
-            return told.ok
+            return get_response.ok
 
     def read_file_head(self, container: str, path: str, size: int) -> bytes:
         """The first bytes of a file in a container; none when it is no plain file."""
-        answer = self.get(
+        response = self.get(
             f"{self.base_url}/v{self.api_version}/containers/{container}/archive",
             params={"path": path},
             headers={"Accept-Encoding": "identity"},
             timeout=self.timeout,
             stream=True,
         )
-        with answer:
-            return _read_file_head(answer.raw, size) if answer.ok else b""
+        with response:
+            return _read_file_head(response.raw, size) if response.ok else b""
 
     def registry_has(self, reference: str) -> bool | None:
         """Whether the registry has the image; None when it did not say."""
         parts = split_reference(reference)
-        answer = self.get(
+        response = self.get(
             f"{self.base_url}/v{self.api_version}/distribution/{reference}/json",
             headers=self._registry_auth_headers(parts[0] if parts else reference),
             timeout=self.timeout,
         )
         # An engine that cannot reach the registry answers 500, as for a fault.
-        is_fault = answer.status_code >= requests.codes.server_error
-        return None if is_fault else answer.ok
+        is_server_error = response.status_code >= requests.codes.server_error
+        return None if is_server_error else response.ok
 
     def _registry_auth_headers(self, name: str) -> dict[str, str]:
         """What `docker login` keeps for a registry, as it is now."""

@@ -85,41 +85,41 @@ class Connection:
     @contextmanager
     def use_client(self) -> Iterator[Client]:
         """A client for one call; BackendError when the engine refuses or is silent."""
-        dialled = self.connect()
+        connected = self.connect()
         try:
-            yield dialled.client
+            yield connected.client
         except docker.errors.APIError as error:
-            raise self._translate_error(error, dialled) from error
+            raise self._translate_error(error, connected) from error
         except _CLIENT_ERRORS as error:
             self._verified_at = _NEVER
             self._timed_out = self._timed_out or is_timeout(error)
-            raise translate_connection_error(error, dialled.engine) from error
+            raise translate_connection_error(error, connected.engine) from error
         except Exception as error:
             if not _is_ssh_error(error):
                 raise
             self.close()
-            raise translate_connection_error(error, dialled.engine) from error
+            raise translate_connection_error(error, connected.engine) from error
 
     def connect(self) -> ConnectedEngine:
         """The engine; whoever comes while another dials in vain need not try again."""
-        came = time.monotonic()
+        called_at = time.monotonic()
         with self._lock:
-            if self._failure is not None and self._failure[0] > came:
+            if self._failure is not None and self._failure[0] > called_at:
                 raise self._failure[1]
             try:
-                dialled = self._current()
+                connected = self._current()
             except BackendError as error:
                 self._timed_out = is_timeout(error)
-                rest = _BACKOFF_SECONDS if self._timed_out else 0.0
-                self._failure = (time.monotonic() + rest, error)
+                backoff = _BACKOFF_SECONDS if self._timed_out else 0.0
+                self._failure = (time.monotonic() + backoff, error)
                 raise
             self._timed_out = False
-            return dialled
+            return connected
 
     def check_identity(self, info: Mapping[str, Any], engine: EngineAddress) -> None:
         """Raise unless an engine that says this of itself is the one that is meant."""
-        said = info.get("ID")
-        if self._identity and said and said != self._identity:
+        engine_id = info.get("ID")
+        if self._identity and engine_id and engine_id != self._identity:
             self._verified_at = _NEVER
             raise engine_changed_error(engine)
         self._verified_at = time.monotonic()
@@ -140,7 +140,7 @@ class Connection:
     def _reconnect(self) -> ConnectedEngine:
         engine = find_engine(self._address, self._certificates, os.environ)
         self._connected, info = _connect(
-            engine, self._answer_seconds, knocks=self._timed_out
+            engine, self._answer_seconds, ping_first=self._timed_out
         )
         self.check_identity(info, engine)
         return self._connected
@@ -153,21 +153,21 @@ class Connection:
             self._connected = None
 
     def _translate_error(
-        self, error: docker.errors.APIError, dialled: ConnectedEngine
+        self, error: docker.errors.APIError, connected: ConnectedEngine
     ) -> BackendError:
         if is_version_mismatch(error):
             self.close()
-            return api_changed_error(dialled.engine, get_error_message(error))
+            return api_changed_error(connected.engine, get_error_message(error))
         return translate_api_error(error)
 
 
 def _connect(
-    engine: EngineAddress, answer_seconds: float, *, knocks: bool
+    engine: EngineAddress, answer_seconds: float, *, ping_first: bool
 ) -> tuple[ConnectedEngine, dict[str, Any]]:
     """The engine, and what it says of itself."""
     client = _create_client(engine, answer_seconds)
     try:
-        if knocks:
+        if ping_first:
             client.check_alive()
         api = negotiate_version(client.version(api_version=False), engine)
         client.set_api_version(api)
@@ -175,8 +175,8 @@ def _connect(
     except (docker.errors.APIError, ValueError) as error:
         client.close()
         # The words of every server that is written in Go, as engines are.
-        is_for_tls = "HTTP request to an HTTPS server" in str(error)
-        raise (tls_required_error if is_for_tls else not_an_engine_error)(
+        requires_tls = "HTTP request to an HTTPS server" in str(error)
+        raise (tls_required_error if requires_tls else not_an_engine_error)(
             engine
         ) from error
     except _CLIENT_ERRORS as error:
@@ -186,29 +186,29 @@ def _connect(
         client.close()
         raise
     is_local = engine.socket is not None and _is_local_engine(info)
-    dialled = ConnectedEngine(
+    connected = ConnectedEngine(
         client=client, engine=engine, is_local=is_local, pid=os.getpid()
     )
-    return dialled, info
+    return connected, info
 
 
-def _ping(dialled: ConnectedEngine) -> None:
+def _ping(connected: ConnectedEngine) -> None:
     try:
-        dialled.client.check_alive()
+        connected.client.check_alive()
     except _CLIENT_ERRORS as error:
-        raise translate_connection_error(error, dialled.engine) from error
+        raise translate_connection_error(error, connected.engine) from error
 
 
-def _get_info(dialled: ConnectedEngine) -> dict[str, Any] | None:
+def _get_info(connected: ConnectedEngine) -> dict[str, Any] | None:
     """What the engine says of itself; None when a version is to be agreed on anew."""
     try:
-        info: dict[str, Any] = dialled.client.info()
+        info: dict[str, Any] = connected.client.info()
     except docker.errors.APIError as error:
         if is_version_mismatch(error):
             return None
         raise translate_api_error(error) from error
     except _CLIENT_ERRORS as error:
-        raise translate_connection_error(error, dialled.engine) from error
+        raise translate_connection_error(error, connected.engine) from error
     return info
 
 

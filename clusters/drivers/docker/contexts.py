@@ -57,12 +57,12 @@ def get_home_dir(environ: Mapping[str, str]) -> Path:
     return Path(environ.get("HOME") or Path.home())
 
 
-def _read_json(path: Path, *within: str) -> dict[str, Any]:
+def _read_json(path: Path, *keys: str) -> dict[str, Any]:
     """What a file says, or a part of it; nothing when it is absent or broken."""
     try:
         content = json.loads(path.read_text())
     except (OSError, ValueError):
         return {}
-    for name in within:
+    for name in keys:
         content = content.get(name) if isinstance(content, dict) else None
     return content if isinstance(content, dict) else {}

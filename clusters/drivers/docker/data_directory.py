@@ -106,10 +106,10 @@ def _stream_entry(
     entry: tarfile.TarInfo, file: IO[bytes] | None, stop: StopCheck
 ) -> Iterator[bytes]:
     yield entry.tobuf()
-    while file and (piece := file.read(_CHUNK_SIZE)):
+    while file and (chunk := file.read(_CHUNK_SIZE)):
         if stop():
             raise restore_stopped_error()
-        yield piece
+        yield chunk
     if padding := -entry.size % tarfile.BLOCKSIZE:
         yield bytes(padding)
 

@@ -177,10 +177,10 @@ def _list_similar_images(client: Client, wanted: str) -> str:
         if "etcd" in _short_name(wanted)
         else _short_name(wanted).partition(":")[0]
     )
-    there = [
+    tags = [
         tag for tag in seen.list_tags(client.images()) if program in _short_name(tag)
     ]
-    return ", ".join(there[:_MAX_IMAGES_LISTED]) or "-"
+    return ", ".join(tags[:_MAX_IMAGES_LISTED]) or "-"
 
 
 def _short_name(tag: str) -> str:

@@ -31,26 +31,26 @@ class Etcdctl:
     def run(self, *command: str) -> tuple[int, str]:
         """The exit code and all that was said; BackendError for a login that the member
         does not take."""
-        code, said = self._run(command)
-        if code and is_auth_required(said) and self._login and not self.wants_login:
+        code, output = self._run(command)
+        if code and is_auth_required(output) and self._login and not self.wants_login:
             self.wants_login = True
-            code, said = self._run(command)
-        if code and (shut := translate_auth_error(said, self._login)):
-            raise shut
-        return code, said
+            code, output = self._run(command)
+        if code and (auth_error := translate_auth_error(output, self._login)):
+            raise auth_error
+        return code, output
 
     def is_responding(self) -> bool:
         """Whether the member answers at all, if only to ask for credentials."""
         try:
-            code, said = self._run(("endpoint", "status"))
+            code, output = self._run(("endpoint", "status"))
         except docker.errors.APIError:  # its container has exited
             return False
-        return not code or is_auth_required(said)
+        return not code or is_auth_required(output)
 
     def run_json(self, *command: str) -> Any:
         """What it answers, which is JSON in its last line."""
-        code, said = self.run(*command, "--write-out=json")
-        lines = said.strip().splitlines()
+        code, output = self.run(*command, "--write-out=json")
+        lines = output.strip().splitlines()
         if code or not lines:  # to save a snapshot it answers with a sentence
             raise BackendError(
                 say("etcdctl failed: {why}", why=quote((lines or ["-"])[-1], 300)),
@@ -59,11 +59,11 @@ class Etcdctl:
         return json.loads(lines[-1]) if lines[-1][0] in "[{" else lines[-1]
 
     def _run(self, command: tuple[str, ...]) -> tuple[int, str]:
-        asked = [recipe.ETCDCTL, f"--command-timeout={_TIMEOUT_SECONDS}s", *command]
+        argv = [recipe.ETCDCTL, f"--command-timeout={_TIMEOUT_SECONDS}s", *command]
         environment = {}
         if self._login and self.wants_login:
             environment["ETCDCTL_USER"] = self._login.user
             environment["ETCDCTL_PASSWORD"] = self._login.password
         return self._client.exec_command(
-            self._container, asked, _TIMEOUT_SECONDS, environment
+            self._container, argv, _TIMEOUT_SECONDS, environment
         )

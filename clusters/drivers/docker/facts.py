@@ -27,9 +27,9 @@ def collect_facts(
     """The facts of a host; what is wrong with it is one of them."""
     try:
         with connection.use_client() as client:
-            asked = time.time()
+            started_at = time.time()
             engine = client.info()
-            answered = time.time()
+            finished_at = time.time()
             connection.check_identity(engine, connection.connect().engine)
             _require_linux(engine)
             tags = list_tags(client.images(name=normalize_repository(repository)))
@@ -50,7 +50,7 @@ def collect_facts(
         pullable=_pullable_versions(present, repository, pullable),
         disk_free=free,
         disk_size=size,
-        clock_ahead=_clock_ahead(engine, asked, answered),
+        clock_ahead=_clock_ahead(engine, started_at, finished_at),
         processors=int(engine.get("NCPU") or 0) or None,
     )
 
@@ -67,15 +67,15 @@ def free_bytes(connection: Connection, volume: str) -> int | None:
 
 
 def _clock_ahead(
-    engine: Mapping[str, Any], asked: float, answered: float
+    engine: Mapping[str, Any], started_at: float, finished_at: float
 ) -> float | None:
     """By how much at least: it may have read its clock at any moment of the call, which
     takes seconds on a busy machine."""
     try:
-        said = datetime.fromisoformat(str(engine["SystemTime"])).timestamp()
+        engine_time = datetime.fromisoformat(str(engine["SystemTime"])).timestamp()
     except (KeyError, ValueError):
         return None
-    return round(said - min(max(said, asked), answered), 3)
+    return round(engine_time - min(max(engine_time, started_at), finished_at), 3)
 
 
 def _require_linux(engine: Mapping[str, Any]) -> None:
@@ -106,33 +106,39 @@ def _pullable_versions(
     def reference(version: Version) -> str:
         return full_reference("", repository, str(version))
 
-    def is_had(version: Version) -> bool:
+    def is_available(version: Version) -> bool:
         return version in present or pullable.has(reference(version))
 
-    lines = [_patch_series(first, is_had) for first in _newest_per_minor(present)]
-    asked = {
+    lines = [_patch_series(first, is_available) for first in _newest_per_minor(present)]
+    candidates = {
         reference(version): version
         for version in sorted(chain(*lines), reverse=True)
         if version not in present
     }
-    offered = {asked[answered] for answered in pullable.filter_available(tuple(asked))}
-    had = ({*line} & {*present, *offered} for line in lines)
-    newest = {max(line) for line in had if line}
+    in_registry = {
+        candidates[found] for found in pullable.filter_available(tuple(candidates))
+    }
+    available = ({*line} & {*present, *in_registry} for line in lines)
+    newest = {max(line) for line in available if line}
     return tuple(map(str, sorted(newest - {*present}, reverse=True)))
 
 
 def _newest_per_minor(present: tuple[Version, ...]) -> Iterator[Version]:
     """The newest that is known of each line, or a newer one that is there."""
     for line in MINOR_RELEASES.values():
-        there = (v for v in present if v.major_minor == line.newest.major_minor)
-        yield max([line.newest, *there])
+        local_versions = (
+            v for v in present if v.major_minor == line.newest.major_minor
+        )
+        yield max([line.newest, *local_versions])
 
 
-def _patch_series(first: Version, is_had: Callable[[Version], bool]) -> list[Version]:
+def _patch_series(
+    first: Version, is_available: Callable[[Version], bool]
+) -> list[Version]:
     """A release and the patches after it, as far as they were found: those that came
     out after this panel. The last one is still to be asked for."""
     found = [first]
-    while is_had(found[-1]) and len(found) < _MAX_PATCHES_AHEAD:
+    while is_available(found[-1]) and len(found) < _MAX_PATCHES_AHEAD:
         found.append(found[-1].next_patch)
     return found
 

@@ -28,19 +28,21 @@ def detect_container_ids(
     except OSError:  # not on Linux
         found = []
     name = socket.gethostname()
-    named = [name] if _SHORT_ID.fullmatch(name) else []
-    return tuple(dict.fromkeys([*found, *named]))
+    hostname_ids = [name] if _SHORT_ID.fullmatch(name) else []
+    return tuple(dict.fromkeys([*found, *hostname_ids]))
 
 
 def find_own_container(client: Client, ids: tuple[str, ...]) -> dict[str, Any] | None:
     """The container of the engine that has one of the ids and a network of its own."""
     for candidate in ids:
         try:
-            seen: dict[str, Any] = client.inspect_container(candidate)
+            inspected: dict[str, Any] = client.inspect_container(candidate)
         except docker.errors.NotFound:
             continue
-        if seen["Id"].startswith(candidate):
-            return None if seen["HostConfig"]["NetworkMode"] == "host" else seen
+        if inspected["Id"].startswith(candidate):
+            return (
+                None if inspected["HostConfig"]["NetworkMode"] == "host" else inspected
+            )
     return None
 
 
@@ -53,10 +55,10 @@ def find_panel_containers(
     found = []
     for container in connected:
         try:
-            seen = client.inspect_container(container)
+            inspected = client.inspect_container(container)
         except docker.errors.NotFound:  # removed since it was listed
             continue
-        if _service_identity(seen) == _service_identity(own):
+        if _service_identity(inspected) == _service_identity(own):
             found.append(container)
     return found
 
@@ -64,5 +66,5 @@ def find_panel_containers(
 def _service_identity(container: Mapping[str, Any]) -> tuple[str, ...]:
     labels = container["Config"].get("Labels") or {}
     names = ("com.docker.compose.project", "com.docker.compose.service")
-    part = tuple(str(labels.get(name, "")) for name in names)
-    return (container["Image"], *(part if all(part) else (container["Id"],)))
+    service = tuple(str(labels.get(name, "")) for name in names)
+    return (container["Image"], *(service if all(service) else (container["Id"],)))

@@ -157,12 +157,12 @@ class DockerInspector:
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         with self._engine.use_client() as client:
             try:
-                written = client.logs(name, tail=min(lines, _MAX_LOG_LINES))
-                shown = written.decode(errors="replace").splitlines()
-                shown += processors.describe_mismatch(client, name, shown)
+                raw_log = client.logs(name, tail=min(lines, _MAX_LOG_LINES))
+                log_lines = raw_log.decode(errors="replace").splitlines()
+                log_lines += processors.describe_mismatch(client, name, log_lines)
             except docker.errors.NotFound:
                 return ()
-        return tuple(line[:_MAX_LINE_LENGTH] for line in shown[-lines:])
+        return tuple(line[:_MAX_LINE_LENGTH] for line in log_lines[-lines:])
 
     def endpoint(self, name: str, published: str) -> str:
         """From within a container of the engine, members are reached by name."""
@@ -177,8 +177,8 @@ class DockerInspector:
                 return ""
         if self._runs_in_container():
             return seen.first_address(container, port)
-        is_here = self._engine.connect().is_local
-        return seen.published_udp(container, port) if is_here else ""
+        is_local = self._engine.connect().is_local
+        return seen.published_udp(container, port) if is_local else ""
 
     def _runs_in_container(self) -> bool:
         if self._in_container is None:

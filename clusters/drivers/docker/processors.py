@@ -37,17 +37,17 @@ def describe_mismatch(
     """
     if not log or EXEC_FORMAT_ERROR not in log[-1]:
         return ()
-    seen = client.inspect_container(container)
-    program = str(seen["Path"])
-    header = client.read_file_head(seen["Id"], program, _MACHINE_FIELD.stop)
-    made_for = parse_elf_architecture(header) or _get_image_architecture(
-        client, seen["Image"]
+    inspected = client.inspect_container(container)
+    program = str(inspected["Path"])
+    header = client.read_file_head(inspected["Id"], program, _MACHINE_FIELD.stop)
+    binary_arch = parse_elf_architecture(header) or _get_image_architecture(
+        client, inspected["Image"]
     )
-    runs_on = str(client.version().get("Arch") or "")
-    if not made_for or not runs_on or made_for == runs_on:
+    engine_arch = str(client.version().get("Arch") or "")
+    if not binary_arch or not engine_arch or binary_arch == engine_arch:
         return ()
     return (
-        f"{program} is a program for {made_for}, the engine's processor is {runs_on}",
+        f"{program} is a program for {binary_arch}, the engine's processor is {engine_arch}",
     )
 
 
@@ -64,7 +64,7 @@ def parse_elf_architecture(header: bytes) -> str:
 
 def _get_image_architecture(client: Client, image: str) -> str:
     try:
-        seen = client.inspect_image(image)  # type: ignore[no-untyped-call]
+        inspected = client.inspect_image(image)  # type: ignore[no-untyped-call]
     except docker.errors.ImageNotFound:  # it was removed since
         return ""
-    return str(seen.get("Architecture") or "")
+    return str(inspected.get("Architecture") or "")

@@ -73,8 +73,11 @@ class PullProgress:
             layer.total = max(detail.get("total") or 0, layer.total, layer.current)
         elif self.status in _FETCHED:
             layer.current = layer.total
-        told, layer.last_event = layer.last_event, (self.status, detail.get("current"))
-        return layer.last_event != told and not self.status.startswith("Retrying")
+        previous, layer.last_event = (
+            layer.last_event,
+            (self.status, detail.get("current")),
+        )
+        return layer.last_event != previous and not self.status.startswith("Retrying")
 
     def summary(self) -> dict[str, int | str]:
         layers = self.layers.values()
@@ -108,31 +111,33 @@ class ImagePull:
             self._abandoned.set()
 
     def _follow(self, progress: ProgressCallback, stop: StopCheck) -> None:
-        moved_at = time.monotonic()
+        progressed_at = time.monotonic()
         while not stop():
-            moved, ended = self._drain(stop)
-            if moved:
-                moved_at = time.monotonic()
+            progressed, ended = self._drain(stop)
+            if progressed:
+                progressed_at = time.monotonic()
                 progress(self._progress.summary())
             if ended:
                 return
-            if time.monotonic() - moved_at > self._stall_seconds:
+            if time.monotonic() - progressed_at > self._stall_seconds:
                 raise self._stalled_error()
 
     def _drain(self, stop: StopCheck) -> tuple[bool, bool]:
         """What arrived within one tick, or until the stop: whether anything moved,
         whether it ended."""
-        ends_at = time.monotonic() + min(_TICK_SECONDS, self._stall_seconds)
-        moved = False
-        while not stop() and (left := ends_at - time.monotonic()) > 0:
+        deadline = time.monotonic() + min(_TICK_SECONDS, self._stall_seconds)
+        progressed = False
+        while not stop() and (remaining := deadline - time.monotonic()) > 0:
             try:
-                line = self._lines.get(timeout=min(left, _STOP_SECONDS))
+                line = self._lines.get(timeout=min(remaining, _STOP_SECONDS))
             except queue.Empty:
                 continue
             if line is None:
-                return moved, True
-            moved = self._progress.record(self._raise_for_error(line)) or moved
-        return moved, False
+                return progressed, True
+            progressed = (
+                self._progress.record(self._raise_for_error(line)) or progressed
+            )
+        return progressed, False
 
     def _raise_for_error(self, line: Line | Exception) -> Line:
         if isinstance(line, docker.errors.APIError):
@@ -142,9 +147,9 @@ class ImagePull:
         if isinstance(line, Exception):
             raise line
         detail = line.get("errorDetail") or {}
-        words = detail.get("message") or line.get("error")
-        if words:
-            raise translate_pull_error(str(words), self.reference)
+        message = detail.get("message") or line.get("error")
+        if message:
+            raise translate_pull_error(str(message), self.reference)
         return line
 
     def _read(self, client: Client) -> None:
@@ -158,9 +163,9 @@ class ImagePull:
             self._lines.put(error)
 
     def _stream_lines(self, client: Client) -> Iterator[Line]:
-        silence = self._stall_seconds + _GRACE_SECONDS
+        read_timeout = self._stall_seconds + _GRACE_SECONDS
         name, tag = name_and_tag(self.reference)
-        with client.begin_pull(name, tag, silence) as response:
+        with client.begin_pull(name, tag, read_timeout) as response:
             for line in response.iter_lines():
                 if line:
                     yield json.loads(line)

@@ -60,13 +60,13 @@ class RegistryCache:
 
     def _query_all(self, references: Sequence[str]) -> None:
         """Newest first; a registry that is silent once is not asked for the rest."""
-        silent = False
+        unresponsive = False
         for reference in references:
-            answer = None if silent else self._query(reference)
-            silent = answer is None
-            keep = _RETRY_SECONDS if silent else _CACHE_SECONDS
-            self._available[reference] = bool(answer)
-            self._stale_at[reference] = time.monotonic() + keep
+            exists = None if unresponsive else self._query(reference)
+            unresponsive = exists is None
+            ttl = _RETRY_SECONDS if unresponsive else _CACHE_SECONDS
+            self._available[reference] = bool(exists)
+            self._stale_at[reference] = time.monotonic() + ttl
 
     def _query(self, reference: str) -> bool | None:
         """Whether the registry has the image; None when it did not say."""

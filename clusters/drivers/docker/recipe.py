@@ -49,31 +49,33 @@ def build_member_body(launch: LaunchSpec) -> dict[str, Any]:
     return create_body(_describe_container(launch), launch.labels)
 
 
-def create_body(made: Container, labels: Mapping[str, str]) -> dict[str, Any]:
+def create_body(description: Container, labels: Mapping[str, str]) -> dict[str, Any]:
     """The description of a member's container as the engine reads it."""
     return {
-        "Image": made.image,
-        "Hostname": made.hostname,
+        "Image": description.image,
+        "Hostname": description.hostname,
         # No shell is assumed, and no entry point of the image comes before etcd.
         "Entrypoint": [],
-        "Cmd": list(made.command),
-        "Labels": {**made.labels, **labels},
-        "ExposedPorts": {f"{inside}/tcp": {} for inside in made.published},
+        "Cmd": list(description.command),
+        "Labels": {**description.labels, **labels},
+        "ExposedPorts": {
+            f"{container_port}/tcp": {} for container_port in description.published
+        },
         "HostConfig": {
-            "NetworkMode": made.network,
+            "NetworkMode": description.network,
             "PortBindings": {
-                f"{inside}/tcp": [
-                    {"HostIp": made.bind_address, "HostPort": str(published)}
+                f"{container_port}/tcp": [
+                    {"HostIp": description.bind_address, "HostPort": str(published)}
                 ]
-                for inside, published in made.published.items()
+                for container_port, published in description.published.items()
             },
-            "Dns": list(made.name_servers),
-            "Mounts": [_data_mount(made.volume, labels)],
-            "RestartPolicy": {"Name": made.restart},
-            **_confinement_config(made.bounds),
+            "Dns": list(description.name_servers),
+            "Mounts": [_data_mount(description.volume, labels)],
+            "RestartPolicy": {"Name": description.restart},
+            **_confinement_config(description.bounds),
         },
         "NetworkingConfig": _networking_config(
-            made.network, made.address, made.aliases
+            description.network, description.address, description.aliases
         ),
     }
 
@@ -101,29 +103,29 @@ def _describe_container(launch: LaunchSpec) -> Container:
     )
 
 
-def build_service_body(asked: ServiceSpec) -> dict[str, Any]:
+def build_service_body(request: ServiceSpec) -> dict[str, Any]:
     """The same for a container that helps members to meet; any image may be one.
 
     Its file system is read-only but for the folders of its files, which are volumes
     without a name: the engine takes files into them alone, and removes them with it.
     """
-    _check_network(asked.network)
-    port = f"{asked.published_udp}/udp"
+    _check_network(request.network)
+    port = f"{request.published_udp}/udp"
     return {
-        "Image": asked.image,
-        "Cmd": list(asked.command),
-        "Labels": dict(asked.labels),
+        "Image": request.image,
+        "Cmd": list(request.command),
+        "Labels": dict(request.labels),
         "ExposedPorts": {port: {}},
         "HostConfig": {
-            "NetworkMode": asked.network,
+            "NetworkMode": request.network,
             "PortBindings": {port: [{"HostIp": "127.0.0.1", "HostPort": ""}]},
             "Mounts": [
                 {
                     "Type": "volume",
                     "Target": folder,
-                    "VolumeOptions": {"NoCopy": True, "Labels": dict(asked.labels)},
+                    "VolumeOptions": {"NoCopy": True, "Labels": dict(request.labels)},
                 }
-                for folder in archives.get_top_folders(asked.files)
+                for folder in archives.get_top_folders(request.files)
             ],
             "RestartPolicy": {"Name": "no"},
             **_confinement_config(DEFAULT_LIMITS),
@@ -132,14 +134,14 @@ def build_service_body(asked: ServiceSpec) -> dict[str, Any]:
             "CapAdd": ["NET_BIND_SERVICE"],
         },
         "NetworkingConfig": _networking_config(
-            asked.network, asked.address, asked.aliases
+            request.network, request.address, request.aliases
         ),
     }
 
 
-def build_restore_body(asked: VolumeRestoreSpec) -> dict[str, Any]:
+def build_restore_body(request: VolumeRestoreSpec) -> dict[str, Any]:
     """A container that makes the data of a member from a snapshot, and ends."""
-    place = {
+    snapshot_mount = {
         "Type": "volume",
         "Target": SNAPSHOT_DIR,
         "VolumeOptions": {"NoCopy": True},
@@ -147,34 +149,39 @@ def build_restore_body(asked: VolumeRestoreSpec) -> dict[str, Any]:
     command = [
         *(ETCDUTL, "snapshot", "restore", f"{SNAPSHOT_DIR}/{SNAPSHOT_FILE}"),
         f"--data-dir={DATA_DIR}",
-        *asked.flags,
+        *request.flags,
     ]
     return _build_isolated_body(
-        asked.image, command, _data_mount(asked.volume, asked.labels), place
+        request.image,
+        command,
+        _data_mount(request.volume, request.labels),
+        snapshot_mount,
     )
 
 
-def build_verification_body(asked: VolumeRestoreSpec) -> dict[str, Any]:
+def build_verification_body(request: VolumeRestoreSpec) -> dict[str, Any]:
     """A member that nobody reaches but who enters its container."""
     return _build_isolated_body(
-        asked.image, _STANDALONE_COMMAND, _data_mount(asked.volume, asked.labels)
+        request.image, _STANDALONE_COMMAND, _data_mount(request.volume, request.labels)
     )
 
 
 def build_offline_member_body(
-    asked: OfflineSnapshotSpec, volume: str
+    request: OfflineSnapshotSpec, volume: str
 ) -> dict[str, Any]:
     """The same on the data of a member whose cluster has lost its majority."""
-    data = _data_mount(volume, asked.labels)
+    data = _data_mount(volume, request.labels)
     return _build_isolated_body(
-        asked.image, [*_STANDALONE_COMMAND, FORCE_NEW_CLUSTER], data
+        request.image, [*_STANDALONE_COMMAND, FORCE_NEW_CLUSTER], data
     )
 
 
-def build_volume_access_body(asked: OfflineSnapshotSpec, volume: str) -> dict[str, Any]:
+def build_volume_access_body(
+    request: OfflineSnapshotSpec, volume: str
+) -> dict[str, Any]:
     """A container that never runs: by it the engine reads and fills a volume."""
     return _build_isolated_body(
-        asked.image, [ETCD, "--version"], _data_mount(volume, asked.labels)
+        request.image, [ETCD, "--version"], _data_mount(volume, request.labels)
     )
 
 

@@ -35,12 +35,12 @@ class ErrorPattern:
     text: Text
     advice: Text = NOTHING
 
-    def match(self, words: str) -> BackendError | None:
+    def match(self, message: str) -> BackendError | None:
         """The error, when these are the words."""
-        found = re.search(self.pattern, words, re.IGNORECASE)
+        found = re.search(self.pattern, message, re.IGNORECASE)
         if found is None:
             return None
-        params = {**self.text.params, **found.groupdict(), "words": quote(words)}
+        params = {**self.text.params, **found.groupdict(), "words": quote(message)}
         text = Text(self.text.template, params)
         return BackendError(text, code=self.code, advice=self.advice)
 
@@ -172,18 +172,18 @@ def get_error_message(error: docker.errors.DockerException) -> str:
     return " ".join(str(explanation or error).split())
 
 
-def match_error(refusals: Iterable[ErrorPattern], words: str) -> BackendError | None:
-    return next((e for r in refusals if (e := r.match(words)) is not None), None)
+def match_error(patterns: Iterable[ErrorPattern], message: str) -> BackendError | None:
+    return next((e for r in patterns if (e := r.match(message)) is not None), None)
 
 
 def translate_api_error(error: docker.errors.DockerException) -> BackendError:
     """The error for an answer of the engine that is a refusal."""
-    words = get_error_message(error)
-    known = match_error(_ERROR_PATTERNS, words)
+    message = get_error_message(error)
+    known = match_error(_ERROR_PATTERNS, message)
     if known is not None:
         return known
     return BackendError(
-        say("Docker returned an error: {words}", words=quote(words)),
+        say("Docker returned an error: {words}", words=quote(message)),
         code="docker_refused",
         advice=say("Check the Docker engine's log, then try again."),
     )

@@ -46,19 +46,19 @@ _ERROR_PATTERNS = (
 _NOT_FOUND_MESSAGES = ("manifest unknown", "name unknown", "not found", "no such image")
 
 
-def translate_pull_error(words: str, reference: str) -> BackendError:
+def translate_pull_error(message: str, reference: str) -> BackendError:
     """The error for a pull that the engine gave up."""
-    known = match_error(_ERROR_PATTERNS, words)
+    known = match_error(_ERROR_PATTERNS, message)
     if known is not None:
         return known
-    if any(sign in words.lower() for sign in _NOT_FOUND_MESSAGES):
+    if any(marker in message.lower() for marker in _NOT_FOUND_MESSAGES):
         return BackendError(
             say("The image {reference} does not exist.", reference=reference),
             code="image_not_found",
             advice=say("Check the name and the version of the image."),
         )
     return BackendError(
-        say("The image could not be pulled: {words}", words=quote(words)),
+        say("The image could not be pulled: {words}", words=quote(message)),
         code="pull_failed",
         advice=say(
             "Run docker pull on the engine's machine to see the error, then try again."

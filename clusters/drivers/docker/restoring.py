@@ -45,53 +45,57 @@ class RestoreMixin(DockerInspector):
     """The verbs of the Docker driver about snapshots."""
 
     def restore_volume(
-        self, asked: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+        self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
         """Only a container that ended without an error proves a restore, so a volume
         that is there already is made anew."""
-        name = f"{asked.volume}-restore"
+        name = f"{request.volume}-restore"
         with self._engine.use_client() as client:
-            _remove(client, name, asked.volume)
-            client.create_volume(asked.volume, labels=dict(asked.labels))
-            made = _create(client, recipe.build_restore_body(asked), name)
+            _remove(client, name, request.volume)
+            client.create_volume(request.volume, labels=dict(request.labels))
+            container_id = _create(client, recipe.build_restore_body(request), name)
             try:
                 packed = archives.pack_stream(
-                    recipe.SNAPSHOT_FILE, asked.snapshot, progress, stop
+                    recipe.SNAPSHOT_FILE, request.snapshot, progress, stop
                 )
-                client.put_archive(made, recipe.SNAPSHOT_DIR, packed)
-                client.start(made)
-                _wait_for_exit(client, made, stop)
+                client.put_archive(container_id, recipe.SNAPSHOT_DIR, packed)
+                client.start(container_id)
+                _wait_for_exit(client, container_id, stop)
             finally:
-                _remove(client, made)
+                _remove(client, container_id)
 
     def try_snapshot(
-        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+        self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
     ) -> RestoredState:
-        name = f"{asked.volume}-member"
+        name = f"{request.volume}-member"
         with self._engine.use_client() as client:
             _remove(client, name)
             try:
-                self.restore_volume(asked, lambda _: None, stop)
-                made = _create(client, recipe.build_verification_body(asked), name)
-                client.start(made)
-                etcdctl = Etcdctl(client, made, asked.login)
+                self.restore_volume(request, lambda _: None, stop)
+                container_id = _create(
+                    client, recipe.build_verification_body(request), name
+                )
+                client.start(container_id)
+                etcdctl = Etcdctl(client, container_id, request.login)
                 with explain_snapshot_credentials():
-                    _wait_until_writable(client, made, etcdctl, stop)
+                    _wait_until_writable(client, container_id, etcdctl, stop)
                     return _read_state(etcdctl, revision)
             finally:
-                _remove(client, name, asked.volume)
+                _remove(client, name, request.volume)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         versions = ((text, known_version(text)) for text in self.facts().versions)
         return tuple(text for text, v in versions if v and v >= FIRST_ETCDUTL)
 
-    def wal_position(self, asked: OfflineSnapshotSpec) -> wal.Position | None:
-        copy = f"{asked.volume}-rescue"
+    def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
+        copy = f"{request.volume}-rescue"
         names = _offline_container_names(copy)
         with self._engine.use_client() as client:
             _remove_all(client, names, copy)
             holder = _create(
-                client, recipe.build_volume_access_body(asked, asked.volume), names[0]
+                client,
+                recipe.build_volume_access_body(request, request.volume),
+                names[0],
             )
             try:
                 return data_directory.wal_position(client, holder)
@@ -100,30 +104,34 @@ class RestoreMixin(DockerInspector):
 
     @contextmanager
     def rescued(
-        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+        self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
     ) -> Iterator[OfflineDatabase]:
         """The copy passes through the panel, for engines copy no volumes."""
-        copy = f"{asked.volume}-rescue"
+        copy = f"{request.volume}-rescue"
         names = _offline_container_names(copy)
         with self._engine.use_client() as client:
             _remove_all(client, names, copy)
             try:
-                old = _create(
+                source_id = _create(
                     client,
-                    recipe.build_volume_access_body(asked, asked.volume),
+                    recipe.build_volume_access_body(request, request.volume),
                     names[0],
                 )
-                client.create_volume(copy, labels=dict(asked.labels))
-                made = _create(
-                    client, recipe.build_offline_member_body(asked, copy), names[2]
+                client.create_volume(copy, labels=dict(request.labels))
+                container_id = _create(
+                    client, recipe.build_offline_member_body(request, copy), names[2]
                 )
-                data_directory.copy_committed(client, old, made, stop)
-                client.start(made)
-                if not _wait_until_ready(client, made, stop):
-                    raise copy_start_error(_read_log(client, made))
-                client.stop_container(made, STOP_SECONDS)  # flushes the database
-                pieces, _ = client.get_archive(made, f"{DATA_DIR}/{DATABASE_PATH}")
-                data_directory.download(pieces, scratch)
+                data_directory.copy_committed(client, source_id, container_id, stop)
+                client.start(container_id)
+                if not _wait_until_ready(client, container_id, stop):
+                    raise copy_start_error(_read_log(client, container_id))
+                client.stop_container(
+                    container_id, STOP_SECONDS
+                )  # flushes the database
+                chunks, _ = client.get_archive(
+                    container_id, f"{DATA_DIR}/{DATABASE_PATH}"
+                )
+                data_directory.download(chunks, scratch)
             finally:
                 _remove_all(client, names, copy)
         yield OfflineDatabase(database=scratch)
@@ -131,13 +139,13 @@ class RestoreMixin(DockerInspector):
 
 def remove_temporary_containers(client: Client, volume: str) -> bool:
     """Remove containers that only worked on a volume; False when there are none."""
-    rescue = f"{volume}-rescue"
-    names = (*_offline_container_names(rescue), f"{volume}-restore")
+    copy = f"{volume}-rescue"
+    names = (*_offline_container_names(copy), f"{volume}-restore")
     listed = client.containers(all=True, filters={"volume": volume})
-    there = {name.lstrip("/") for seen in listed for name in seen["Names"]}
-    if there.isdisjoint(names):
+    present = {name.lstrip("/") for container in listed for name in container["Names"]}
+    if present.isdisjoint(names):
         return False
-    _remove_all(client, names, rescue)
+    _remove_all(client, names, copy)
     return True
 
 
@@ -156,10 +164,10 @@ def _remove_all(client: Client, containers: Sequence[str], volume: str) -> None:
 
 
 def _create(client: Client, body: dict[str, Any], name: str) -> str:
-    made = client.create_container_from_config(  # type: ignore[no-untyped-call]
+    created = client.create_container_from_config(  # type: ignore[no-untyped-call]
         body, name
     )
-    return str(made["Id"])
+    return str(created["Id"])
 
 
 def _remove(client: Client, container: str, *volumes: str) -> None:
@@ -171,39 +179,39 @@ def _remove(client: Client, container: str, *volumes: str) -> None:
             client.remove_volume(volume)
 
 
-def _wait_for_exit(client: Client, made: str, stop: StopCheck) -> None:
-    while (state := client.inspect_container(made)["State"])["Running"]:
+def _wait_for_exit(client: Client, container_id: str, stop: StopCheck) -> None:
+    while (state := client.inspect_container(container_id)["State"])["Running"]:
         if stop():
             raise restore_stopped_error()
         threading.Event().wait(_POLL_SECONDS)
     if state["ExitCode"]:
-        raise restore_failed_error(_read_log(client, made))
+        raise restore_failed_error(_read_log(client, container_id))
 
 
 def _read_log(client: Client, container: str) -> list[str]:
-    said: bytes = client.logs(container, tail=LINES_TO_READ)
-    return said.decode(errors="replace").splitlines()
+    output: bytes = client.logs(container, tail=LINES_TO_READ)
+    return output.decode(errors="replace").splitlines()
 
 
-def _wait_until_ready(client: Client, made: str, stop: StopCheck) -> bool:
+def _wait_until_ready(client: Client, container_id: str, stop: StopCheck) -> bool:
     """etcd answers clients only after it has applied its WAL and elected a leader."""
-    ends = time.monotonic() + START_SECONDS
-    while not Etcdctl(client, made, None).is_responding():
+    deadline = time.monotonic() + START_SECONDS
+    while not Etcdctl(client, container_id, None).is_responding():
         if stop():
             raise restore_stopped_error()
-        is_over = not client.inspect_container(made)["State"]["Running"]
-        if is_over or time.monotonic() > ends:
+        has_exited = not client.inspect_container(container_id)["State"]["Running"]
+        if has_exited or time.monotonic() > deadline:
             return False
         threading.Event().wait(_POLL_SECONDS)
     return True
 
 
 def _wait_until_writable(
-    client: Client, made: str, etcdctl: Etcdctl, stop: StopCheck
+    client: Client, container_id: str, etcdctl: Etcdctl, stop: StopCheck
 ) -> None:
     """Partly restored data accepts no write. Alarms stored in the snapshot would refuse
     it too, so they are disarmed first."""
-    if not _wait_until_ready(client, made, stop):
+    if not _wait_until_ready(client, container_id, stop):
         raise verification_failed_error()
     etcdctl.run("alarm", "disarm")
     if etcdctl.run("lease", "grant", "1")[0]:
@@ -211,16 +219,23 @@ def _wait_until_writable(
 
 
 def _read_state(etcdctl: Etcdctl, revision: int) -> RestoredState:
-    whole = ("get", "", "--from-key", "--keys-only", "--limit=1", f"--rev={revision}")
-    counted = etcdctl.run_json(*whole)
+    count_command = (
+        "get",
+        "",
+        "--from-key",
+        "--keys-only",
+        "--limit=1",
+        f"--rev={revision}",
+    )
+    counted = etcdctl.run_json(*count_command)
     # Before 3.5.10, etcd hashes a compacted latest revision only if asked for 0.
     at = 0 if counted["header"]["revision"] == revision else revision
     hashed = etcdctl.run_json("endpoint", "hashkv", f"--rev={at}")
-    known = hashed[0]["HashKV"]
+    hash_info = hashed[0]["HashKV"]
     return RestoredState(
         revision=counted["header"]["revision"],
         keys=counted.get("count", 0),
-        hash_kv=known.get("hash", 0),
-        compact_revision=max(known.get("compact_revision", 0), 0),
+        hash_kv=hash_info.get("hash", 0),
+        compact_revision=max(hash_info.get("compact_revision", 0), 0),
         authentication=etcdctl.wants_login,
     )

@@ -43,13 +43,13 @@ def published_udp(container: Mapping[str, Any], port: int) -> str:
     """Where a running container's port is published; the address may be any."""
     ports = container["NetworkSettings"].get("Ports") or {}
     bound = ports.get(f"{port}/udp") or ()
-    return next((f"127.0.0.1:{one['HostPort']}" for one in bound), "")
+    return next((f"127.0.0.1:{entry['HostPort']}" for entry in bound), "")
 
 
 def first_address(container: Mapping[str, Any], port: int) -> str:
     """A running container's port as its neighbours dial it."""
     networks = container["NetworkSettings"].get("Networks") or {}
-    addresses = (one.get("IPAddress") for one in networks.values())
+    addresses = (entry.get("IPAddress") for entry in networks.values())
     return next((f"{address}:{port}" for address in addresses if address), "")
 
 

@@ -19,7 +19,7 @@ _CLIENT_FILES = ("cert.pem", "key.pem")
 
 
 def validate_certificates(
-    url: Value, folder: Path | None, context: Context | None, *, is_near: bool
+    url: Value, folder: Path | None, context: Context | None, *, is_local: bool
 ) -> None:
     """Raise when an engine cannot be reached safely with what is in the folder.
 
@@ -29,12 +29,12 @@ def validate_certificates(
     if context and context.skips_verify and not _files_exist(folder, _CA_FILE):
         raise _unverified_error(url, context)
     if folder is None:
-        if is_near:
+        if is_local:
             return
         raise _no_tls_error(url, context)
-    needs_authority = context is None or _files_exist(folder, _CA_FILE)
+    needs_ca = context is None or _files_exist(folder, _CA_FILE)
     needs_client = any(_files_exist(folder, name) for name in _CLIENT_FILES)
-    needed = (_CA_FILE,) * needs_authority + _CLIENT_FILES * needs_client
+    needed = (_CA_FILE,) * needs_ca + _CLIENT_FILES * needs_client
     missing = [name for name in needed if not os.access(folder / name, os.R_OK)]
     if missing:
         raise BackendError(
@@ -55,13 +55,13 @@ def validate_certificates(
 
 def build_tls_config(folder: Path) -> docker.tls.TLSConfig:
     """The same for the SDK; without an authority the machine says whom to trust."""
-    authority = str(folder / _CA_FILE)
+    ca_file = str(folder / _CA_FILE)
     if not _files_exist(folder, _CA_FILE):
-        authority = ssl.get_default_verify_paths().cafile or ""
+        ca_file = ssl.get_default_verify_paths().cafile or ""
     cert, key = (str(folder / name) for name in _CLIENT_FILES)
     return docker.tls.TLSConfig(
         client_cert=(cert, key) if has_client_certificate(folder) else None,
-        ca_cert=authority or None,
+        ca_cert=ca_file or None,
         verify=True,
     )
 

@@ -44,12 +44,12 @@ def timeout_error(address: EngineAddress) -> Unavailable:
     )
 
 
-def api_changed_error(address: EngineAddress, words: str) -> Unavailable:
+def api_changed_error(address: EngineAddress, message: str) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} was just upgraded or replaced: {words}",
             url=address.display_url,
-            words=quote(words, 200),
+            words=quote(message, 200),
         ),
         code="docker_not_answering",
         advice=say("Try again: the panel now uses the new engine."),
@@ -144,12 +144,12 @@ def _connection_refused_error(address: EngineAddress) -> Unavailable:
     )
 
 
-def _no_response_error(address: EngineAddress, words: Text) -> Unavailable:
+def _no_response_error(address: EngineAddress, message: Text) -> Unavailable:
     return Unavailable(
         say(
             "The Docker engine at {url} does not answer: {words}",
             url=address.display_url,
-            words=words,
+            words=message,
         ),
         code="docker_not_answering",
         advice=_START_ADVICE,
@@ -160,8 +160,8 @@ def _lacks_client_certificate(error: BaseException, address: EngineAddress) -> b
     """Whether the engine hung up on a panel that did not say who it is."""
     if address.certificates is None or tls.has_client_certificate(address.certificates):
         return False
-    is_refusal = isinstance(error, ssl.SSLError | ConnectionError)
-    return is_refusal and not isinstance(
+    is_disconnect = isinstance(error, ssl.SSLError | ConnectionError)
+    return is_disconnect and not isinstance(
         error, ssl.SSLCertVerificationError | ConnectionRefusedError
     )
 

@@ -166,14 +166,17 @@ class ProcessDriver:
 
     def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
         with translate_os_errors(self._root):
-            made = self._instances.with_label(_OWNER_LABEL, installation)
-            return tuple(self._observe_instance(name, card) for name, card in made)
+            owned = self._instances.with_label(_OWNER_LABEL, installation)
+            return tuple(
+                self._observe_instance(name, metadata) for name, metadata in owned
+            )
 
     def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
         with translate_os_errors(self._root):
-            made = self._volumes.with_label(_OWNER_LABEL, installation)
+            owned = self._volumes.with_label(_OWNER_LABEL, installation)
             return tuple(
-                ObservedObject(id=n, name=n, labels=card["labels"]) for n, card in made
+                ObservedObject(id=n, name=n, labels=metadata["labels"])
+                for n, metadata in owned
             )
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
@@ -208,31 +211,33 @@ class ProcessDriver:
             self._volumes.create(name, {"labels": dict(labels)}, DATA_FOLDER)
 
     def restore_volume(
-        self, asked: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+        self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
         """It appears when it is whole, so one that is there already is."""
-        tool = restoring.find_etcdutl(self._binaries())
+        etcdutl = restoring.find_etcdutl(self._binaries())
 
-        def fill(draft: Path) -> None:
-            restoring.run_restore(tool, asked, draft / DATA_FOLDER, progress, stop)
+        def fill(staging: Path) -> None:
+            restoring.run_restore(
+                etcdutl, request, staging / DATA_FOLDER, progress, stop
+            )
 
         with translate_os_errors(self._root):
-            card = {"labels": dict(asked.labels)}
-            self._volumes.create(asked.volume, card, DATA_FOLDER, fill=fill)
+            metadata = {"labels": dict(request.labels)}
+            self._volumes.create(request.volume, metadata, DATA_FOLDER, fill=fill)
 
     def try_snapshot(
-        self, asked: VolumeRestoreSpec, revision: int, stop: StopCheck
+        self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
     ) -> RestoredState:
         binaries = self._binaries()
-        tool, binary = (
+        etcdutl, binary = (
             restoring.find_etcdutl(binaries),
-            self._require_binary(asked.version),
+            self._require_binary(request.version),
         )
 
         def fill(data: Path) -> None:
-            restoring.run_restore(tool, asked, data, lambda _: None, stop)
+            restoring.run_restore(etcdutl, request, data, lambda _: None, stop)
 
-        folder = self._temporary_member_folder(asked.labels)
+        folder = self._temporary_member_folder(request.labels)
         member = restoring.temporary_member(folder, binary.path, fill, _environment())
         with (
             translate_os_errors(self._root),
@@ -241,26 +246,26 @@ class ProcessDriver:
         ):
             if not restoring.wait_until_ready(endpoint, folder, stop):
                 raise verification_failed_error()
-            return restoring.read_member_state(endpoint, asked.login, revision)
+            return restoring.read_member_state(endpoint, request.login, revision)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(
             str(b.version) for b in restoring.filter_with_etcdutl(self._binaries())
         )
 
-    def wal_position(self, asked: OfflineSnapshotSpec) -> Position | None:
+    def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
         with translate_os_errors(self._root):
             return data_directory.wal_position(
-                self._volumes.path(asked.volume) / DATA_FOLDER
+                self._volumes.path(request.volume) / DATA_FOLDER
             )
 
     @contextmanager
     def rescued(
-        self, asked: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
+        self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
     ) -> Iterator[OfflineDatabase]:  # noqa: ARG002 (the copy is local)
-        data = self._volumes.path(asked.volume) / DATA_FOLDER
-        etcd = self._require_binary(asked.version).path
-        folder = self._temporary_member_folder(asked.labels)
+        data = self._volumes.path(request.volume) / DATA_FOLDER
+        etcd = self._require_binary(request.version).path
+        folder = self._temporary_member_folder(request.labels)
         fill = partial(data_directory.copy_committed, data)
         member = restoring.temporary_member(
             folder, etcd, fill, _environment(), FORCE_NEW_CLUSTER
@@ -296,7 +301,7 @@ class ProcessDriver:
         self._check_volume(launch.volume)
         if launch.name_servers:
             raise _no_name_servers()
-        card = {
+        metadata = {
             "id": secrets.token_hex(16),
             "member": launch.member,
             "labels": dict(launch.labels),
@@ -309,7 +314,7 @@ class ProcessDriver:
             restoring.remove_temporary_member(
                 self._temporary_member_folder(launch.labels)
             )
-            self._instances.create(launch.name, card)
+            self._instances.create(launch.name, metadata)
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
         name, _ = self._get_instance(instance_id)
@@ -318,12 +323,12 @@ class ProcessDriver:
 
     def start_instance(self, instance_id: str) -> None:
         """Start it unless it runs; two workers that start it at once start it once."""
-        name, card = self._get_instance(instance_id)
-        binary = self._require_binary(card["version"])
-        self._check_volume(card["volume"])
+        name, metadata = self._get_instance(instance_id)
+        binary = self._require_binary(metadata["version"])
+        self._check_volume(metadata["volume"])
         folder = self._instances.path(name)
         check_original_stopped(self._instances, name, self._root)
-        flags = relocate_flags(card["flags"], self._root)
+        flags = relocate_flags(metadata["flags"], self._root)
         argv = [str(binary.path), *flags, *log_flags(binary.version, folder)]
         with translate_os_errors(self._root):
             rotate_output(folder)
@@ -333,8 +338,10 @@ class ProcessDriver:
         return parse_instance_config(self._get_instance(instance_id)[1])
 
     def holds_data(self, instance_id: str) -> bool:
-        _, card = self._get_instance(instance_id)
-        return bool(inspect_volume(self._volumes.path(card["volume"]), {}).holds_data)
+        _, metadata = self._get_instance(instance_id)
+        return bool(
+            inspect_volume(self._volumes.path(metadata["volume"]), {}).holds_data
+        )
 
     def remove_instance(self, instance_id: str) -> None:
         """End the process and forget it; its data stays."""
@@ -344,8 +351,12 @@ class ProcessDriver:
         for name in found:
             folder = self._instances.path(name)
             # Gone in the meantime is as good as removed here.
-            gone = suppress(FileNotFoundError)
-            with translate_os_errors(self._root), gone, control.stopped(folder):
+            ignore_missing = suppress(FileNotFoundError)
+            with (
+                translate_os_errors(self._root),
+                ignore_missing,
+                control.stopped(folder),
+            ):
                 self._instances.remove(name)
 
     def stop_instance(self, instance_id: str) -> None:
@@ -369,9 +380,9 @@ class ProcessDriver:
         return binary
 
     def _get_instance(self, instance_id: str) -> tuple[str, dict[str, Any]]:
-        for name, card in self._instances.iter_metadata():
-            if card.get("id") == instance_id:
-                return name, card
+        for name, metadata in self._instances.iter_metadata():
+            if metadata.get("id") == instance_id:
+                return name, metadata
         raise BackendError(
             say("There is no instance {id} on this machine.", id=instance_id[:64]),
             code="instance_missing",
@@ -400,21 +411,23 @@ class ProcessDriver:
             ),
         )
 
-    def _observe_instance(self, name: str, card: Mapping[str, Any]) -> ObservedInstance:
-        life = control.get_status(self._instances.path(name))
-        if life.process is not None:
+    def _observe_instance(
+        self, name: str, metadata: Mapping[str, Any]
+    ) -> ObservedInstance:
+        status = control.get_status(self._instances.path(name))
+        if status.process is not None:
             state = RunState.RUNNING
         else:
-            state = RunState.EXITED if life.was_started else RunState.CREATED
+            state = RunState.EXITED if status.was_started else RunState.CREATED
         return ObservedInstance(
-            id=card.get("id", ""),
+            id=metadata.get("id", ""),
             name=name,
-            labels=card.get("labels", {}),
+            labels=metadata.get("labels", {}),
             state=state,
-            started_at=life.started_at,
-            ended_at=life.ended_at,
-            exit_code=life.exit_code,
-            moved=detect_move(card.get("flags", ()), self._root),
+            started_at=status.started_at,
+            ended_at=status.ended_at,
+            exit_code=status.exit_code,
+            moved=detect_move(metadata.get("flags", ()), self._root),
         )
 
 

@@ -67,13 +67,13 @@ def get_status(folder: Path) -> ProcessStatus:
     process = _find_live_process(pid)
     if process is not None and _is_member_process(process, record, folder):
         return ProcessStatus(process, was_started=True, started_at=record["started_at"])
-    end = _read_exit_record(folder, record)
+    exit_record = _read_exit_record(folder, record)
     return ProcessStatus(
         None,
         was_started=True,
         started_at=record["started_at"],
-        ended_at=end.get("at", ""),
-        exit_code=end.get("code"),
+        ended_at=exit_record.get("at", ""),
+        exit_code=exit_record.get("code"),
     )
 
 
@@ -128,10 +128,10 @@ def _terminate(folder: Path, seconds: float) -> None:
     process = get_status(folder).process
     if process is None:
         return
-    asked = ((signal.SIGTERM, seconds),) if seconds else ()
-    for how, patience in (*asked, (signal.SIGKILL, _KILL_SECONDS)):
-        _signal_group(process, how)
-        if wait_until(lambda: not _is_alive(process), patience):
+    graceful = ((signal.SIGTERM, seconds),) if seconds else ()
+    for signal_number, timeout in (*graceful, (signal.SIGKILL, _KILL_SECONDS)):
+        _signal_group(process, signal_number)
+        if wait_until(lambda: not _is_alive(process), timeout):
             return
     raise Unavailable(
         say("Process {pid} does not stop.", pid=process.pid),
@@ -171,9 +171,9 @@ def _kill_if_preempted(process: subprocess.Popen[bytes]) -> Iterator[None]:
 
 def _adopt(folder: Path) -> None:
     """Record the PID of a member whose starter was killed before it could."""
-    record, life = read_json(folder / "pid.json"), get_status(folder)
-    if record.get("pid") is None and life.process is not None:
-        process = life.process
+    record, status = read_json(folder / "pid.json"), get_status(folder)
+    if record.get("pid") is None and status.process is not None:
+        process = status.process
         _write_pid_file(folder, record["argv"], process.pid, process.create_time())
 
 
@@ -194,7 +194,7 @@ def _record_exit(
 ) -> None:
     """In a thread of the parent: a child that ended does not linger as a zombie."""
     code = process.wait()
-    ended = {
+    exit_record = {
         "pid": process.pid,
         "started": started,
         "code": _shell_exit_code(code),
@@ -202,7 +202,7 @@ def _record_exit(
     }
     # The folder may be gone by now, together with the member.
     with suppress(OSError):
-        write_json(folder / "exit.json", ended, durable=False)
+        write_json(folder / "exit.json", exit_record, durable=False)
     _CHILDREN.pop(process.pid, None)
 
 
@@ -211,9 +211,9 @@ def _read_exit_record(folder: Path, record: dict[str, Any]) -> dict[str, Any]:
     waiter = _CHILDREN.get(record["pid"])
     if waiter is not None:
         waiter.join(_WAITER_SECONDS)
-    ended = read_json(folder / "exit.json")
-    same = all(ended.get(key) == record[key] for key in ("pid", "started"))
-    return ended if same else {}
+    exit_record = read_json(folder / "exit.json")
+    same = all(exit_record.get(key) == record[key] for key in ("pid", "started"))
+    return exit_record if same else {}
 
 
 def _shell_exit_code(code: int) -> int:
@@ -254,8 +254,8 @@ def _is_member_process(
         return False
     if argv:
         return bool(argv == record["argv"]) and not _has_other_cwd(process, folder)
-    away: float = abs(process.create_time() - record["started"])
-    return away <= _CLOCK_TOLERANCE
+    drift: float = abs(process.create_time() - record["started"])
+    return drift <= _CLOCK_TOLERANCE
 
 
 def _find_by_command_line(argv: list[str], folder: Path) -> psutil.Process | None:
@@ -289,10 +289,10 @@ def _format_timestamp(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds")
 
 
-def _signal_group(leader: psutil.Process, how: signal.Signals) -> None:
+def _signal_group(leader: psutil.Process, signal_number: signal.Signals) -> None:
     """To all of its group, whose number is the pid of the process that leads it."""
     try:
-        os.killpg(leader.pid, how)
+        os.killpg(leader.pid, signal_number)
     except ProcessLookupError:
         return
     except PermissionError as error:  # macOS says so of a zombie too

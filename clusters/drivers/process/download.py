@@ -53,18 +53,18 @@ class Chunk:
 
 
 def stream_download(
-    url: str, most: int, stop: StopCheck, stall_seconds: float = STALL_SECONDS
+    url: str, max_bytes: int, stop: StopCheck, stall_seconds: float = STALL_SECONDS
 ) -> Iterator[Chunk]:
     """The file's content. Ends early, without error, when `stop()` is true."""
     reader = _Reader(url, stall_seconds)
     reader.start()
     size = 0
     try:
-        for piece in _iter_chunks(reader, stop):
-            size += len(piece.content)
-            if max(size, piece.total) > most:
-                raise _too_large_error(url, most)
-            yield piece
+        for chunk in _iter_chunks(reader, stop):
+            size += len(chunk.content)
+            if max(size, chunk.total) > max_bytes:
+                raise _too_large_error(url, max_bytes)
+            yield chunk
     finally:
         reader.abandoned.set()
 
@@ -87,48 +87,48 @@ class _Reader(threading.Thread):
             self._enqueue(error)
 
     def _read(self) -> None:
-        silence = self.stall_seconds + _GRACE_SECONDS
+        read_timeout = self.stall_seconds + _GRACE_SECONDS
         with (
             _session(self.url) as session,
             session.get(
                 self.url,
                 stream=True,
-                timeout=(min(_CONNECT_SECONDS, silence), silence),
-            ) as answer,
+                timeout=(min(_CONNECT_SECONDS, read_timeout), read_timeout),
+            ) as response,
         ):
-            _check_status(answer, self.url)
-            length = answer.headers.get("Content-Length", "")
+            _check_status(response, self.url)
+            length = response.headers.get("Content-Length", "")
             total = int(length) if length.isascii() and length.isdigit() else 0
             # Not as requests reads it: that unpacks what some servers mark as packed.
-            for content in answer.raw.stream(_CHUNK_SIZE, decode_content=False):
+            for content in response.raw.stream(_CHUNK_SIZE, decode_content=False):
                 self._enqueue(Chunk(content, total))
                 if self.abandoned.is_set():
                     return
 
-    def _enqueue(self, thing: Chunk | Exception | None) -> None:
+    def _enqueue(self, item: Chunk | Exception | None) -> None:
         while not self.abandoned.is_set():
             try:
-                self.chunks.put(thing, timeout=_STOP_SECONDS)
+                self.chunks.put(item, timeout=_STOP_SECONDS)
             except queue.Full:
                 continue
             return
 
 
 def _iter_chunks(reader: _Reader, stop: StopCheck) -> Iterator[Chunk]:
-    moved_at = time.monotonic()
+    progressed_at = time.monotonic()
     while not stop():
         try:
-            thing = reader.chunks.get(timeout=_STOP_SECONDS)
+            item = reader.chunks.get(timeout=_STOP_SECONDS)
         except queue.Empty:
-            if time.monotonic() - moved_at > reader.stall_seconds:
+            if time.monotonic() - progressed_at > reader.stall_seconds:
                 raise _stalled_error(reader) from None
             continue
-        if thing is None:
+        if item is None:
             return
-        if isinstance(thing, Exception):
-            raise _translate_error(thing, reader.url)
-        yield thing
-        moved_at = time.monotonic()
+        if isinstance(item, Exception):
+            raise _translate_error(item, reader.url)
+        yield item
+        progressed_at = time.monotonic()
 
 
 def _session(url: str) -> requests.Session:
@@ -141,11 +141,11 @@ def _session(url: str) -> requests.Session:
     return session
 
 
-def _check_status(answer: requests.Response, url: str) -> None:
-    if answer.status_code == _NOT_FOUND:
+def _check_status(response: requests.Response, url: str) -> None:
+    if response.status_code == _NOT_FOUND:
         raise RemoteFileNotFoundError(url)
-    if not answer.ok:
-        reason = say("it answered {status}", status=answer.status_code)
+    if not response.ok:
+        reason = say("it answered {status}", status=response.status_code)
         raise _unreachable_error(url, reason)
 
 
@@ -165,8 +165,8 @@ def _reason(error: Exception) -> Text:
             return reason
     tls = next((cause for cause in causes if isinstance(cause, ssl.SSLError)), None)
     if tls is not None:
-        words = getattr(tls, "verify_message", "") or tls.reason
-        return say("TLS failed: {words}", words=quote(str(words), _MAX_QUOTE_LENGTH))
+        detail = getattr(tls, "verify_message", "") or tls.reason
+        return say("TLS failed: {words}", words=quote(str(detail), _MAX_QUOTE_LENGTH))
     return quote(str(causes[-1]), _MAX_QUOTE_LENGTH)
 
 
@@ -208,12 +208,12 @@ def _stalled_error(reader: _Reader) -> BackendError:
     )
 
 
-def _too_large_error(url: str, most: int) -> BackendError:
+def _too_large_error(url: str, max_bytes: int) -> BackendError:
     return BackendError(
         say(
             "{url} is larger than {size} MB, too large for an etcd release.",
             url=url,
-            size=most // 1024**2,
+            size=max_bytes // 1024**2,
         ),
         code="release_invalid",
         advice=say("Check the address in ETCDPANEL_ETCD_RELEASES."),

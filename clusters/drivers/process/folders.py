@@ -29,13 +29,13 @@ _STALE_SECONDS = 2 * 24 * 3600
 class FolderStore:
     """Those of one kind, each described by a JSON file of one name."""
 
-    def __init__(self, place: Path, card: str) -> None:
-        self._root = place
-        self._metadata_file = card
+    def __init__(self, root: Path, metadata_file: str) -> None:
+        self._root = root
+        self._metadata_file = metadata_file
 
-    def with_root(self, place: Path) -> "FolderStore":
+    def with_root(self, root: Path) -> "FolderStore":
         """Those of the same kind at another place."""
-        return FolderStore(place, self._metadata_file)
+        return FolderStore(root, self._metadata_file)
 
     def path(self, name: str) -> Path:
         if _NAME.fullmatch(name) is None:
@@ -67,22 +67,22 @@ class FolderStore:
 
     def iter_metadata(self) -> Iterator[tuple[str, dict[str, Any]]]:
         for name in self.names():
-            if card := self.read_metadata(name):
-                yield name, card
+            if metadata := self.read_metadata(name):
+                yield name, metadata
 
     def with_label(
         self, label: str, value: str
     ) -> Iterator[tuple[str, dict[str, Any]]]:
         """Those on whose card the label has the value."""
-        for name, card in self.iter_metadata():
-            if card.get("labels", {}).get(label) == value:
-                yield name, card
+        for name, metadata in self.iter_metadata():
+            if metadata.get("labels", {}).get(label) == value:
+                yield name, metadata
 
     def create(
         self,
         name: str,
-        card: Mapping[str, Any],
-        *inside: str,
+        metadata: Mapping[str, Any],
+        *subfolders: str,
         fill: Callable[[Path], None] | None = None,
     ) -> None:
         """Make a folder with its card and empty folders, in one visible act, once
@@ -90,44 +90,44 @@ class FolderStore:
         target = self.path(name)
         self._root.mkdir(mode=_PRIVATE_MODE, parents=True, exist_ok=True)
         self._remove_stale_staging()
-        draft = self._root / f".new-{secrets.token_hex(8)}"
-        draft.mkdir(mode=_PRIVATE_MODE)
+        staging = self._root / f".new-{secrets.token_hex(8)}"
+        staging.mkdir(mode=_PRIVATE_MODE)
         try:
-            for folder in inside:
-                (draft / folder).mkdir(mode=_PRIVATE_MODE)
+            for folder in subfolders:
+                (staging / folder).mkdir(mode=_PRIVATE_MODE)
             if fill is not None:
-                fill(draft)
-            write_json(draft / self._metadata_file, card, durable=True)
+                fill(staging)
+            write_json(staging / self._metadata_file, metadata, durable=True)
             if self.exists(name):
                 raise _name_taken_error(name)
             fence.check()
-            draft.rename(target)
+            staging.rename(target)
         except OSError as error:
             raise _name_taken_error(name) if self.exists(name) else error from error
         finally:
-            shutil.rmtree(draft, ignore_errors=True)
+            shutil.rmtree(staging, ignore_errors=True)
         sync_folder(self._root)
 
     def _remove_stale_staging(self) -> None:
         """Drop what makers left that were killed on their way."""
-        for draft in self._root.glob(".new-*"):
+        for staging in self._root.glob(".new-*"):
             with suppress(OSError):
-                if time.time() - draft.stat().st_mtime > _STALE_SECONDS:
-                    shutil.rmtree(draft, ignore_errors=True)
+                if time.time() - staging.stat().st_mtime > _STALE_SECONDS:
+                    shutil.rmtree(staging, ignore_errors=True)
 
     def put(self, name: str, folder: str, files: Mapping[str, str]) -> None:
         """Write files that the user of the panel alone may read, each one whole."""
-        place = self.path(name) / folder
+        target = self.path(name) / folder
         for file in files:
             if _NAME.fullmatch(file) is None:
                 raise _invalid_name_error(file)
-        place.mkdir(mode=_PRIVATE_MODE, exist_ok=True)
+        target.mkdir(mode=_PRIVATE_MODE, exist_ok=True)
         for file, content in files.items():
-            draft = place / f".{file}-{secrets.token_hex(4)}"
-            handle = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+            staging = target / f".{file}-{secrets.token_hex(4)}"
+            handle = os.open(staging, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
             with open(handle, "w") as opened:  # noqa: PTH123 (a handle, not a path)
                 opened.write(content)
-            draft.replace(place / file)
+            staging.replace(target / file)
 
     def remove(self, name: str) -> None:
         """Take a folder away; done already is done. Ends what an earlier try began."""

@@ -20,14 +20,14 @@ def inspect_volume(folder: Path, labels: Mapping[str, str]) -> ObservedVolume:
     try:
         holds_data = _has_wal_files(folder / DATA_FOLDER / WAL_DIR)
     except OSError as error:
-        refusal = say(
+        error_text = say(
             "Its data exists but cannot be read ({path}: {why}).",
             path=str(error.filename or folder),
             why=quote(error.strerror or str(error)),
         )
-        cure = _read_error_advice(folder, error)
+        advice = _read_error_advice(folder, error)
         return ObservedVolume(
-            id=name, name=name, labels=labels, read_error=refusal, advice=cure
+            id=name, name=name, labels=labels, read_error=error_text, advice=advice
         )
     return ObservedVolume(id=name, name=name, labels=labels, holds_data=holds_data)
 

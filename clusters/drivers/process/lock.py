@@ -47,11 +47,11 @@ def check_not_preempted(folder: Path, lock: int) -> None:
     check_lock_current(folder, lock)
 
 
-def wait_until(holds: Callable[[], bool], seconds: float) -> bool:
+def wait_until(condition: Callable[[], bool], seconds: float) -> bool:
     """Check a condition every few milliseconds, for a limited time."""
-    pause, ends = threading.Event(), time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() >= ends:
+    pause, deadline = threading.Event(), time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() >= deadline:
             return False
         pause.wait(_POLL_SECONDS)
     return True
@@ -82,15 +82,15 @@ def _has_visible_holder(lock: int) -> bool:
     """
     inode = str(os.fstat(lock).st_ino)
     try:
-        held = _PROC_LOCKS.read_text().splitlines()
+        entries = _PROC_LOCKS.read_text().splitlines()
     except OSError:  # no Linux
         return False
-    return any(" FLOCK " in line and f":{inode} " in line for line in held)
+    return any(" FLOCK " in line and f":{inode} " in line for line in entries)
 
 
 @contextmanager
-def _open_lock(folder: Path, name: str = _LOCK_FILE, how: int = 0) -> Iterator[int]:
-    handle = os.open(folder / name, os.O_RDWR | os.O_CREAT | how, 0o600)
+def _open_lock(folder: Path, name: str = _LOCK_FILE, flags: int = 0) -> Iterator[int]:
+    handle = os.open(folder / name, os.O_RDWR | os.O_CREAT | flags, 0o600)
     try:
         yield handle
     finally:
@@ -100,10 +100,10 @@ def _open_lock(folder: Path, name: str = _LOCK_FILE, how: int = 0) -> Iterator[i
 @contextmanager
 def _replace_lock(folder: Path) -> Iterator[int]:
     """Create a new lock that is held before anyone can see it."""
-    draft = f".lock-{secrets.token_hex(4)}"
-    with _open_lock(folder, draft, os.O_EXCL) as lock:
+    temporary_name = f".lock-{secrets.token_hex(4)}"
+    with _open_lock(folder, temporary_name, os.O_EXCL) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        (folder / draft).replace(folder / _LOCK_FILE)
+        (folder / temporary_name).replace(folder / _LOCK_FILE)
         yield lock
 
 

@@ -25,8 +25,8 @@ def detect_move(flags: Sequence[str], root: Path) -> tuple[str, str]:
     """Where the host's folder was by a member's flags, and is; empty when it is there
     still."""
     found = (_DATA_DIR.fullmatch(flag) for flag in flags)
-    then = next((match[1] for match in found if match), "")
-    return (then, str(root)) if then and then != str(root) else ("", "")
+    old_root = next((match[1] for match in found if match), "")
+    return (old_root, str(root)) if old_root and old_root != str(root) else ("", "")
 
 
 def relocate_flags(flags: Sequence[str], root: Path) -> tuple[str, ...]:
@@ -39,14 +39,14 @@ def check_original_stopped(instances: FolderStore, name: str, root: Path) -> Non
 
     It would join them under the same ID, with older data than it has promised them.
     """
-    then, _ = detect_move(control.last_command(instances.path(name)), root)
+    old_root, _ = detect_move(control.last_command(instances.path(name)), root)
     # Where this user may not look, members that run still hold the ports of these.
     with suppress(PermissionError):
-        if then and _is_original_running(Path(then), instances, name, root):
+        if old_root and _is_original_running(Path(old_root), instances, name, root):
             raise BackendError(
                 say(
                     "This is a copy of {path}, whose members are still running.",
-                    path=then,
+                    path=old_root,
                 ),
                 code="home_is_a_copy",
                 advice=say(
@@ -57,13 +57,15 @@ def check_original_stopped(instances: FolderStore, name: str, root: Path) -> Non
 
 
 def _is_original_running(
-    place: Path, instances: FolderStore, name: str, root: Path
+    old_root: Path, instances: FolderStore, name: str, root: Path
 ) -> bool:
     """Whether the original is there, and any of its members runs."""
-    if not place.is_dir() or place.samefile(root):
+    if not old_root.is_dir() or old_root.samefile(root):
         return False
-    there = instances.with_root(place / instances.path(name).parent.name)
+    original = instances.with_root(old_root / instances.path(name).parent.name)
     # Another panel may have moved in there since: its members are no original.
     owner = instances.read_metadata(name).get("labels", {}).get(_OWNER_LABEL, "")
-    ours = [there.path(other) for other, _ in there.with_label(_OWNER_LABEL, owner)]
-    return any(control.get_status(path).process for path in ours)
+    member_paths = [
+        original.path(other) for other, _ in original.with_label(_OWNER_LABEL, owner)
+    ]
+    return any(control.get_status(path).process for path in member_paths)

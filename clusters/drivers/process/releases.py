@@ -92,21 +92,21 @@ class ReleaseCache:
         suffix = archive_suffix()
         if suffix is None:
             raise _no_archive_error(version)
-        inside = f"etcd-v{version}-{suffix.partition('.')[0]}"
+        archive_folder = f"etcd-v{version}-{suffix.partition('.')[0]}"
         name = f"etcd-v{version}-{suffix}"
-        with translate_os_errors(self._folder), self._staging_folder() as draft:
+        with translate_os_errors(self._folder), self._staging_folder() as staging:
             expected = self._get_published_checksum(version, name, stop)
-            archive = draft / name
-            found = self._download(version, archive, progress, stop)
+            archive = staging / name
+            actual = self._download(version, archive, progress, stop)
             if stop():
                 return
-            if found != expected:
+            if actual != expected:
                 raise _checksum_mismatch_error(self._url(version, name))
-            self._unpack(archive, inside, draft)
+            self._unpack(archive, archive_folder, staging)
             archive.unlink()
-            if get_binary_version(draft / "etcd") != version:
+            if get_binary_version(staging / "etcd") != version:
                 raise _not_runnable_error(version, self._url(version, name))
-            self._install(draft, version)
+            self._install(staging, version)
 
     def remove_unused(self) -> None:
         """Drop releases that no member has and nobody wanted for a day."""
@@ -119,17 +119,20 @@ class ReleaseCache:
 
     def _remove(self, folder: Path) -> None:
         """Aside first: somebody may have wanted it a moment before."""
-        aside = self._temporary_path()
-        folder.rename(aside)
-        if _is_stale(aside) and not self._is_in_use(folder.name):
-            shutil.rmtree(aside, ignore_errors=True)
+        temporary = self._temporary_path()
+        folder.rename(temporary)
+        if _is_stale(temporary) and not self._is_in_use(folder.name):
+            shutil.rmtree(temporary, ignore_errors=True)
         else:
-            aside.rename(folder)
+            temporary.rename(folder)
 
     def _is_in_use(self, name: str) -> bool:
         """Whether a member of any host has it; one that cannot be read may have."""
-        cards = self._hosts.glob("*/instances/*/launch.json")
-        return any(read_json(card).get("version", name) == name for card in cards)
+        metadata_files = self._hosts.glob("*/instances/*/launch.json")
+        return any(
+            read_json(metadata_file).get("version", name) == name
+            for metadata_file in metadata_files
+        )
 
     def _names(self) -> list[str]:
         try:
@@ -146,9 +149,11 @@ class ReleaseCache:
     ) -> str:
         """What the archive must have; a release without it is for other machines."""
         url = self._url(version, _CHECKSUM_FILE)
-        come = stream_download(url, _MAX_CHECKSUM_FILE_BYTES, stop, self._stall_seconds)
+        chunks = stream_download(
+            url, _MAX_CHECKSUM_FILE_BYTES, stop, self._stall_seconds
+        )
         try:
-            text = b"".join(p.content for p in come).decode("utf-8", "replace")
+            text = b"".join(p.content for p in chunks).decode("utf-8", "replace")
         except RemoteFileNotFoundError as error:
             raise _no_release_error(version, self._address) from error
         line = rf"^([0-9a-fA-F]{{64}}) [ *]{re.escape(name)}\s*$"
@@ -170,20 +175,20 @@ class ReleaseCache:
     ) -> str:
         """Write the archive; answers its sum."""
         url = self._url(version, archive.name)
-        come = stream_download(url, _MAX_ARCHIVE_BYTES, stop, self._stall_seconds)
+        chunks = stream_download(url, _MAX_ARCHIVE_BYTES, stop, self._stall_seconds)
         digest = hashlib.sha256()
         try:
             with archive.open("xb") as file:
-                for content in _with_progress(come, progress):
+                for content in _with_progress(chunks, progress):
                     file.write(content)
                     digest.update(content)
         except RemoteFileNotFoundError as error:
             raise _no_archive_error(version) from error
         return digest.hexdigest()
 
-    def _unpack(self, archive: Path, inside: str, draft: Path) -> None:
+    def _unpack(self, archive: Path, archive_folder: str, staging: Path) -> None:
         try:
-            unpack(archive, inside, draft)
+            unpack(archive, archive_folder, staging)
         except ArchiveError as error:
             raise BackendError(
                 say(
@@ -195,35 +200,35 @@ class ReleaseCache:
                 advice=_CHECK_ADDRESS_ADVICE,
             ) from error
 
-    def _install(self, draft: Path, version: Version) -> None:
+    def _install(self, staging: Path, version: Version) -> None:
         """Unless another worker was quicker; a damaged one makes room."""
         target = self._folder / str(version)
         fence.check()
         try:
-            draft.rename(target)
+            staging.rename(target)
         except OSError:
             if get_binary_version(target / "etcd") != version:
                 target.rename(self._temporary_path())
-                draft.rename(target)
+                staging.rename(target)
 
     @contextmanager
     def _staging_folder(self) -> Iterator[Path]:
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        draft = self._temporary_path()
-        draft.mkdir(mode=0o700)
+        staging = self._temporary_path()
+        staging.mkdir(mode=0o700)
         try:
-            yield draft
+            yield staging
         finally:
-            shutil.rmtree(draft, ignore_errors=True)
+            shutil.rmtree(staging, ignore_errors=True)
 
     def _temporary_path(self) -> Path:
         """A place that counts as no release, and that is cleared in time."""
         return self._folder / f".new-{secrets.token_hex(8)}"
 
     def _remove_stale_staging(self) -> None:
-        for draft in self._folder.glob(".new-*"):
-            if _is_stale(draft):
-                shutil.rmtree(draft, ignore_errors=True)
+        for staging in self._folder.glob(".new-*"):
+            if _is_stale(staging):
+                shutil.rmtree(staging, ignore_errors=True)
 
 
 def _is_stale(folder: Path) -> bool:
@@ -238,16 +243,16 @@ def archive_suffix() -> str | None:
 
 
 def _with_progress(
-    come: Iterable[Chunk], progress: ProgressCallback
+    chunks: Iterable[Chunk], progress: ProgressCallback
 ) -> Iterator[bytes]:
     """The same bytes, while `progress` is told how many there are."""
-    size, told_at = 0, 0.0
-    for piece in come:
-        yield piece.content
-        size += len(piece.content)
-        if size == piece.total or time.monotonic() - told_at > _TICK_SECONDS:
-            told_at = time.monotonic()
-            numbers = {"current": size, "total": piece.total}
+    size, reported_at = 0, 0.0
+    for chunk in chunks:
+        yield chunk.content
+        size += len(chunk.content)
+        if size == chunk.total or time.monotonic() - reported_at > _TICK_SECONDS:
+            reported_at = time.monotonic()
+            numbers = {"current": size, "total": chunk.total}
             progress({**numbers, "unit": "bytes", "status": "Downloading"})
 
 

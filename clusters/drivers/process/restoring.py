@@ -63,21 +63,21 @@ def find_etcdutl(binaries: Sequence[Binary]) -> Path:
 
 
 def run_restore(
-    tool: Path,
-    asked: VolumeRestoreSpec,
+    etcdutl: Path,
+    request: VolumeRestoreSpec,
     target: Path,
     progress: ProgressCallback,
     stop: StopCheck,
 ) -> None:
     """Fill an empty folder with the data of a member; nothing counts before this has
     returned."""
-    total = asked.snapshot.stat().st_size
-    command = [str(tool), "snapshot", "restore", str(asked.snapshot)]
-    with tempfile.TemporaryFile() as said:
+    total = request.snapshot.stat().st_size
+    command = [str(etcdutl), "snapshot", "restore", str(request.snapshot)]
+    with tempfile.TemporaryFile() as output:
         process = subprocess.Popen(  # noqa: S603 (a list, without a shell)
-            [*command, f"--data-dir={target}", *asked.flags],
+            [*command, f"--data-dir={target}", *request.flags],
             stdin=subprocess.DEVNULL,
-            stdout=said,
+            stdout=output,
             stderr=subprocess.STDOUT,
             env={},
             umask=0o077,
@@ -87,19 +87,21 @@ def run_restore(
                 process, stop, lambda: progress(_restore_progress(target, total))
             )
         if process.returncode:
-            said.seek(0)
+            output.seek(0)
             raise restore_failed_error(
-                said.read().decode(errors="replace").splitlines()
+                output.read().decode(errors="replace").splitlines()
             )
 
 
 def _wait_for_exit(
-    process: subprocess.Popen[bytes], stop: StopCheck, tell: Callable[[], None]
+    process: subprocess.Popen[bytes],
+    stop: StopCheck,
+    report_progress: Callable[[], None],
 ) -> None:
     while not _has_exited(process):
         if stop():
             raise restore_stopped_error()
-        tell()
+        report_progress()
 
 
 @contextmanager
@@ -170,11 +172,11 @@ def remove_temporary_member(folder: Path) -> None:
 
 def wait_until_ready(endpoint: str, folder: Path, stop: StopCheck) -> bool:
     """etcd answers clients only after it has applied its WAL and elected a leader."""
-    ends = time.monotonic() + START_SECONDS
+    deadline = time.monotonic() + START_SECONDS
     while not probe(endpoint, _PROBE_SECONDS).reachable:
         if stop():
             raise restore_stopped_error()
-        if control.get_status(folder).process is None or time.monotonic() > ends:
+        if control.get_status(folder).process is None or time.monotonic() > deadline:
             return False
         threading.Event().wait(_POLL_SECONDS)
     return True
@@ -191,13 +193,16 @@ def read_member_state(
             members.disarm(member_id)
     if not accepts_writes(endpoint, login):
         raise verification_failed_error()
-    calls, said = EtcdSnapshots(endpoint, login), probe(endpoint, _PROBE_SECONDS, login)
-    revision = revision or said.revision
-    hashed = calls.hashed(revision)
+    snapshot_client, report = (
+        EtcdSnapshots(endpoint, login),
+        probe(endpoint, _PROBE_SECONDS, login),
+    )
+    revision = revision or report.revision
+    hashed = snapshot_client.hashed(revision)
     return RestoredState(
-        revision=said.revision,
-        keys=calls.keys(revision),
+        revision=report.revision,
+        keys=snapshot_client.keys(revision),
         hash_kv=hashed.hash_kv,
         compact_revision=max(hashed.compact_revision, 0),
-        authentication=said.wants_login,
+        authentication=report.wants_login,
     )

@@ -35,9 +35,9 @@ class ArchiveError(Exception):
     """It is no archive of a release."""
 
 
-def unpack(archive: Path, inside: str, target: Path) -> None:
-    """Write the programs that are in the folder `inside` of the archive."""
-    expected = {f"{inside}/{program}": program for program in PROGRAMS}
+def unpack(archive: Path, folder: str, target: Path) -> None:
+    """Write the programs that are in the folder `folder` of the archive."""
+    expected = {f"{folder}/{program}": program for program in PROGRAMS}
     read = _iter_zip if archive.suffix == ".zip" else _iter_tar
     try:
         with closing(read(archive, expected)) as found:
@@ -45,7 +45,7 @@ def unpack(archive: Path, inside: str, target: Path) -> None:
     except _ARCHIVE_ERRORS as error:
         raise ArchiveError(str(error)) from error
     if target / PROGRAMS[0] not in written:
-        raise ArchiveError(f"no {inside}/{PROGRAMS[0]}")
+        raise ArchiveError(f"no {folder}/{PROGRAMS[0]}")
 
 
 class _Readable(Protocol):
@@ -74,9 +74,9 @@ class _LimitedReader:
 
 def _iter_tar(archive: Path, expected: dict[str, str]) -> _Entries:
     with (
-        gzip.open(archive) as plain,
+        gzip.open(archive) as decompressed,
         # As a stream: what is passed over counts too.
-        tarfile.open(fileobj=_LimitedReader(plain), mode="r|") as files,  # type: ignore[call-overload]
+        tarfile.open(fileobj=_LimitedReader(decompressed), mode="r|") as files,  # type: ignore[call-overload]
     ):
         for entry in files:
             content = files.extractfile(entry) if entry.isreg() else None

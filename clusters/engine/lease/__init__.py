@@ -23,9 +23,9 @@ class LeaseLostError(Exception):
 class Lease:
     """Of one claim of one operation; each renewal makes it last `duration` from then."""
 
-    def __init__(self, operation: Operation, lasts: timedelta) -> None:
+    def __init__(self, operation: Operation, duration: timedelta) -> None:
         self.operation = operation
-        self.duration = lasts
+        self.duration = duration
         self._lost = threading.Event()
 
     def heartbeat(self) -> AbstractContextManager[None]:
@@ -45,11 +45,11 @@ class Lease:
     def _beat(self) -> bool:
         """Renew the lease once; return False if it is lost."""
         try:
-            kept = self.operation.held().update(lease_until=Now() + self.duration)
+            renewed = self.operation.held().update(lease_until=Now() + self.duration)
         except (OperationalError, InterfaceError) as error:
             log.warning("The lease was not renewed: %s", error)
             close_old_connections()
             return True
-        if not kept:
+        if not renewed:
             self._lost.set()
-        return bool(kept)
+        return bool(renewed)

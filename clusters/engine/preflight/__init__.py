@@ -24,63 +24,65 @@ from clusters.engine.preflight.conditions import (
 from clusters.engine.preflight.versions import check_version
 
 
-def check_host(spec: ClusterSpec, host: str, tools: Backends) -> Iterator[Finding]:
+def check_host(spec: ClusterSpec, host: str, backends: Backends) -> Iterator[Finding]:
     """Everything about one host, in the order in which it matters."""
-    driver = tools.drivers[host]
+    driver = backends.drivers[host]
     if host == spec.hosts[0]:
         yield from check_version(spec)
     try:
-        there = inspect_host(spec, host, tools)
-        yield from _check_names(spec, there, tools.installation)
-        yield from check_leftover_volumes(spec, there, tools.installation)
-        yield from check_leftover_instances(spec, there, tools.installation)
-        yield from _check_resources(spec, there, tools, spec.on(host))
+        observed_host = inspect_host(spec, host, backends)
+        yield from _check_names(spec, observed_host, backends.installation)
+        yield from check_leftover_volumes(spec, observed_host, backends.installation)
+        yield from check_leftover_instances(spec, observed_host, backends.installation)
+        yield from _check_resources(spec, observed_host, backends, spec.on(host))
         if spec.capabilities.networks:
-            yield from _check_network(spec, there, driver)
-        yield from check_clock(host, tools)
+            yield from _check_network(spec, observed_host, driver)
+        yield from check_clock(host, backends)
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
 
 
 def check_member_requirements(
-    spec: ClusterSpec, host: str, tools: Backends, members: Sequence[MemberSpec]
+    spec: ClusterSpec, host: str, backends: Backends, members: Sequence[MemberSpec]
 ) -> Iterator[Finding]:
     """Whether a host has what some members of a cluster need to run there."""
     try:
         yield from _check_resources(
-            spec, inspect_host(spec, host, tools), tools, members
+            spec, inspect_host(spec, host, backends), backends, members
         )
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
 
 
 def check_new_members(
-    spec: ClusterSpec, host: str, tools: Backends, members: Sequence[MemberSpec]
+    spec: ClusterSpec, host: str, backends: Backends, members: Sequence[MemberSpec]
 ) -> Iterator[Finding]:
     """The same for members that join a cluster, whose names may be taken there."""
-    driver = tools.drivers[host]
+    driver = backends.drivers[host]
     try:
-        there = inspect_host(spec, host, tools)
-        yield from _check_names(spec, there, tools.installation)
+        observed_host = inspect_host(spec, host, backends)
+        yield from _check_names(spec, observed_host, backends.installation)
         if spec.capabilities.networks:
-            yield from _check_network(spec, there, driver)
-        yield from _check_resources(spec, there, tools, members)
+            yield from _check_network(spec, observed_host, driver)
+        yield from _check_resources(spec, observed_host, backends, members)
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
 
 
 def _check_resources(
     spec: ClusterSpec,
-    there: ObservedHost,
-    tools: Backends,
+    observed_host: ObservedHost,
+    backends: Backends,
     members: Sequence[MemberSpec],
 ) -> Iterator[Finding]:
-    yield from _check_ports(spec, there, tools, members)
+    yield from _check_ports(spec, observed_host, backends, members)
     if spec.capabilities.images:
-        yield from _check_image(spec, there, tools)
+        yield from _check_image(spec, observed_host, backends)
     else:
-        yield from _check_binary(spec, there.name, tools.drivers[there.name])
-    yield from check_disk_space(there.name, tools, len(members))
+        yield from _check_binary(
+            spec, observed_host.name, backends.drivers[observed_host.name]
+        )
+    yield from check_disk_space(observed_host.name, backends, len(members))
 
 
 def _block(host: str, code: str, text: Text, advice: Text) -> Finding:
@@ -94,17 +96,17 @@ def _pass(host: str, code: str, text: Text) -> Finding:
 
 
 def _check_names(
-    spec: ClusterSpec, there: ObservedHost, installation: str
+    spec: ClusterSpec, observed_host: ObservedHost, installation: str
 ) -> Iterator[Finding]:
-    host = there.name
+    host = observed_host.name
     found: list[tuple[Text, ObservedObject]] = [
-        *((say("container"), seen) for seen in there.instances.values()),
-        *((say("volume"), seen) for seen in there.volumes.values()),
+        *((say("container"), seen) for seen in observed_host.instances.values()),
+        *((say("volume"), seen) for seen in observed_host.volumes.values()),
     ]
-    for kind, seen in found:
-        if not seen.belongs_to(installation, spec.name):
-            yield _name_conflict(host, kind, seen)
-    network = there.network if spec.owns_network else None
+    for kind, observed in found:
+        if not observed.belongs_to(installation, spec.name):
+            yield _name_conflict(host, kind, observed)
+    network = observed_host.network if spec.owns_network else None
     if network and not network.belongs_to(installation, spec.name):
         yield _name_conflict(host, say("network"), network)
     elif not found:
@@ -113,7 +115,7 @@ def _check_names(
         )
 
 
-def _name_conflict(host: str, kind: Text, seen: ObservedObject) -> Finding:
+def _name_conflict(host: str, kind: Text, observed: ObservedObject) -> Finding:
     return _block(
         host,
         "name_conflict",
@@ -122,9 +124,9 @@ def _name_conflict(host: str, kind: Text, seen: ObservedObject) -> Finding:
             "this cluster (owner: {owner}).",
             host=host,
             kind=kind,
-            name=seen.name,
-            id=seen.id[:12],
-            owner=seen.labels.get(f"{LABEL}.cluster") or "-",
+            name=observed.name,
+            id=observed.id[:12],
+            owner=observed.labels.get(f"{LABEL}.cluster") or "-",
         ),
         say(
             "Choose another cluster name, or remove it yourself if you no longer need "
@@ -135,19 +137,21 @@ def _name_conflict(host: str, kind: Text, seen: ObservedObject) -> Finding:
 
 def _check_ports(
     spec: ClusterSpec,
-    there: ObservedHost,
-    tools: Backends,
+    observed_host: ObservedHost,
+    backends: Backends,
     members: Sequence[MemberSpec],
 ) -> Iterator[Finding]:
-    host = there.name
-    driver, ports = tools.drivers[host], []
+    host = observed_host.name
+    driver, ports = backends.drivers[host], []
     for member in members:
-        seen = there.instances.get(spec.instance(member))
-        mine = seen is not None and seen.belongs_to(tools.installation, spec.name)
-        if not (mine and seen and seen.state == RunState.RUNNING):
+        observed = observed_host.instances.get(spec.instance(member))
+        is_owned = observed is not None and observed.belongs_to(
+            backends.installation, spec.name
+        )
+        if not (is_owned and observed and observed.state == RunState.RUNNING):
             ports += [member.client_port, member.peer_port]
     busy = driver.busy_ports(spec.bind_address, ports)
-    for port, who in sorted(busy.items()):
+    for port, holder in sorted(busy.items()):
         yield _block(
             host,
             "port_in_use",
@@ -155,7 +159,7 @@ def _check_ports(
                 "Port {port} on {host} is in use: {who}.",
                 port=port,
                 host=host,
-                who=who or say("another program"),
+                who=holder or say("another program"),
             ),
             say("Choose other ports in the advanced settings, or stop that program."),
         )
@@ -174,11 +178,11 @@ def _check_ports(
 
 
 def _check_image(
-    spec: ClusterSpec, there: ObservedHost, tools: Backends
+    spec: ClusterSpec, observed_host: ObservedHost, backends: Backends
 ) -> Iterator[Finding]:
-    host = there.name
-    reference = full_reference(spec.image, tools.repositories[host], spec.version)
-    if there.image is not None:
+    host = observed_host.name
+    reference = full_reference(spec.image, backends.repositories[host], spec.version)
+    if observed_host.image is not None:
         text = say("{reference} is on {host}.", reference=reference, host=host)
         yield _pass(host, "image_present", text)
         return
@@ -195,12 +199,12 @@ def _check_image(
 
 
 def _check_network(
-    spec: ClusterSpec, there: ObservedHost, driver: Driver
+    spec: ClusterSpec, observed_host: ObservedHost, driver: Driver
 ) -> Iterator[Finding]:
-    host = there.name
+    host = observed_host.name
     if spec.owns_network:
         return
-    if there.network is None:
+    if observed_host.network is None:
         text = say(
             "The network {name} does not exist on {host}.", host=host, name=spec.network
         )
@@ -210,9 +214,9 @@ def _check_network(
         )
         yield _block(host, "network_absent", text, advice)
         return
-    wrong = list(_check_network_names(spec, host, driver))
-    yield from wrong
-    if not wrong:
+    conflicts = list(_check_network_names(spec, host, driver))
+    yield from conflicts
+    if not conflicts:
         text = say(
             "The network {network} exists on {host}, and these names are available in "
             "it: {names}.",
@@ -227,7 +231,7 @@ def _check_network_names(
     spec: ClusterSpec, host: str, driver: Driver
 ) -> Iterator[Finding]:
     taken = networks_of(driver).names_on_network(spec.network)
-    ours = {spec.instance(member) for member in spec.members}
+    own_instances = {spec.instance(member) for member in spec.members}
     for member in spec.on(host):
         owner = taken.get(member.name)
         if owner and owner != spec.instance(member):
@@ -244,7 +248,7 @@ def _check_network_names(
             )
         for alias in member.aliases:
             # Several members may have one name in common; no stranger has it.
-            if taken.get(alias, "") not in {"", *ours}:
+            if taken.get(alias, "") not in {"", *own_instances}:
                 yield _alias_conflict(
                     host,
                     say(

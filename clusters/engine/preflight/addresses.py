@@ -10,10 +10,10 @@ from clusters.drivers.base import NetworkDriver, networks_of
 from clusters.engine.job import Backends
 
 
-def check_addresses(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
+def check_addresses(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
     """The subnet of a network of the cluster's own, or the place in an existing one."""
     for host in spec.hosts if spec.capabilities.networks else ():
-        driver = networks_of(tools.drivers[host])
+        driver = networks_of(backends.drivers[host])
         if spec.network:
             yield from _check_addresses_in_subnet(spec, host, driver)
         elif spec.ticket.subnet and driver.find_network(spec.network_name) is None:
@@ -21,9 +21,9 @@ def check_addresses(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
 
 
 def _check_subnet(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Finding:
-    ticket = spec.ticket
-    wanted = IPv4Network(ticket.subnet)
-    others = [there for there in driver.subnets() if _overlaps(wanted, there)]
+    discovery_config = spec.ticket
+    wanted = IPv4Network(discovery_config.subnet)
+    others = [other for other in driver.subnets() if _overlaps(wanted, other)]
     if others:
         return Finding(
             code="subnet_taken",
@@ -33,28 +33,30 @@ def _check_subnet(spec: ClusterSpec, host: str, driver: NetworkDriver) -> Findin
                 "{subnet}.",
                 host=host,
                 others=", ".join(others),
-                subnet=ticket.subnet,
+                subnet=discovery_config.subnet,
             ),
             advice=say(
                 "Choose another subnet, and change the zone if it contains addresses "
                 "of this one."
             ),
             host=host,
-            data={"subnet": ticket.subnet, "taken": others},
+            data={"subnet": discovery_config.subnet, "taken": others},
         )
-    text = say("The network will use the subnet {subnet}.", subnet=ticket.subnet)
-    if ticket.dns_address:
+    text = say(
+        "The network will use the subnet {subnet}.", subnet=discovery_config.subnet
+    )
+    if discovery_config.dns_address:
         text = say(
             "The network will use the subnet {subnet}, and the name server {address}.",
-            subnet=ticket.subnet,
-            address=ticket.dns_address,
+            subnet=discovery_config.subnet,
+            address=discovery_config.dns_address,
         )
     return Finding(code="subnet_chosen", level=FindingLevel.PASS, text=text, host=host)
 
 
-def _overlaps(wanted: IPv4Network, there: str) -> bool:
+def _overlaps(wanted: IPv4Network, other: str) -> bool:
     try:
-        return wanted.overlaps(IPv4Network(there, strict=False))
+        return wanted.overlaps(IPv4Network(other, strict=False))
     except ValueError:  # IPv6
         return False
 

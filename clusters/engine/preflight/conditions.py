@@ -17,13 +17,13 @@ MAX_CLOCK_SKEW_SECONDS = 2.0
 
 
 def check_leftover_volumes(
-    spec: ClusterSpec, there: ObservedHost, installation: str
+    spec: ClusterSpec, observed_host: ObservedHost, installation: str
 ) -> Iterator[Finding]:
     """A volume of an earlier cluster of this name: a member would start on its data,
     with its old identity."""
-    for member in spec.on(there.name):
-        volume = there.volumes.get(spec.volume(member))
-        if volume is None or spec.instance(member) in there.instances:
+    for member in spec.on(observed_host.name):
+        volume = observed_host.volumes.get(spec.volume(member))
+        if volume is None or spec.instance(member) in observed_host.instances:
             continue
         if volume.belongs_to(
             installation, spec.name
@@ -32,39 +32,39 @@ def check_leftover_volumes(
 
 
 def check_leftover_instances(
-    spec: ClusterSpec, there: ObservedHost, installation: str
+    spec: ClusterSpec, observed_host: ObservedHost, installation: str
 ) -> Iterator[Finding]:
     """Members of an earlier cluster of this name that the database does not know,
     because it was replaced by an older copy.
 
     A create would take them over, and remove them with their data if it fails.
     """
-    for seen in there.instances.values():
-        if seen.belongs_to(installation, spec.name) and not _belongs_to_current_cluster(
-            spec, seen
-        ):
+    for observed in observed_host.instances.values():
+        if observed.belongs_to(
+            installation, spec.name
+        ) and not _belongs_to_current_cluster(spec, observed):
             yield Finding(
                 code="members_left",
                 level=FindingLevel.BLOCK,
                 text=say(
                     "On {host}, {name} belongs to an earlier cluster {cluster} that "
                     "is not in this panel's database.",
-                    host=there.name,
-                    name=seen.name,
+                    host=observed_host.name,
+                    name=observed.name,
                     cluster=spec.name,
                 ),
                 advice=say(
                     "Choose another cluster name, or remove it yourself if it and its "
                     "data are no longer needed."
                 ),
-                host=there.name,
+                host=observed_host.name,
             )
 
 
-def _belongs_to_current_cluster(spec: ClusterSpec, seen: ObservedObject) -> bool:
+def _belongs_to_current_cluster(spec: ClusterSpec, observed: ObservedObject) -> bool:
     """Whether an operation on the cluster that now has the name made it."""
     known = Operation.objects.filter(cluster__name=spec.name)
-    made_by = seen.labels.get(f"{LABEL}.operation", "")
+    made_by = observed.labels.get(f"{LABEL}.operation", "")
     return made_by in {str(pk) for pk in known.values_list("pk", flat=True)}
 
 
@@ -101,9 +101,9 @@ def _leftover_volume_finding(
     )
 
 
-def check_clock(host: str, tools: Backends) -> Iterator[Finding]:
+def check_clock(host: str, backends: Backends) -> Iterator[Finding]:
     """How far the clock of a host is from the panel's, as it was last seen."""
-    facts = tools.facts.get(host)
+    facts = backends.facts.get(host)
     if facts is None or facts.clock_ahead is None:
         return
     ahead = round(facts.clock_ahead, 1)
@@ -148,9 +148,9 @@ def _format_clock_skew(host: str, ahead: float) -> Text:
     )
 
 
-def check_disk_space(host: str, tools: Backends, members: int) -> Iterator[Finding]:
+def check_disk_space(host: str, backends: Backends, members: int) -> Iterator[Finding]:
     """Whether there is room for so many members."""
-    facts = tools.facts.get(host)
+    facts = backends.facts.get(host)
     if facts is None or facts.disk_free is None:
         return
     needed = DISK_NEEDED * members

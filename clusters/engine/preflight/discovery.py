@@ -25,19 +25,19 @@ MAX_CLOCK_SKEW_SECONDS = 1.0
 NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
-def check_discovery(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
+def check_discovery(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
     """Everything about how the members meet, in the order in which it matters."""
     if spec.bootstrap == BootstrapMode.STATIC:
         return
     try:
         if spec.bootstrap in BY_REGISTRY:
-            yield from _check_registry(spec, tools)
+            yield from _check_registry(spec, backends)
             return
-        yield from check_addresses(spec, tools)
+        yield from check_addresses(spec, backends)
         if spec.has_own_dns:
-            yield from _check_dns_image(spec, tools)
+            yield from _check_dns_image(spec, backends)
         else:
-            yield from _check_zone(spec, tools)
+            yield from _check_zone(spec, backends)
     except BackendError as error:
         yield _build_finding(FindingLevel.BLOCK, error.code, error.text, error.advice)
 
@@ -48,14 +48,14 @@ def _build_finding(
     return Finding(code=code, level=level, text=text, advice=advice)
 
 
-def _check_registry(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
-    registry = tools.discovery_context.registry(spec.bootstrap, spec.ticket)
-    said = registry.probe()
+def _check_registry(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
+    registry = backends.discovery_context.registry(spec.bootstrap, spec.ticket)
+    store = registry.probe()
     yield _build_finding(
-        FindingLevel.PASS, "store_answers", _format_reachable(spec, said)
+        FindingLevel.PASS, "store_answers", _format_reachable(spec, store)
     )
-    yield from _check_clock(spec, said)
-    yield from _check_store_name(spec, tools)
+    yield from _check_clock(spec, store)
+    yield from _check_store_name(spec, backends)
     key = get_registry_key(spec.bootstrap, spec.ticket)
     if not key:
         text = say("A new token will be created at the start.")
@@ -64,18 +64,18 @@ def _check_registry(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     yield from _check_token(spec, registry.inspect(key))
 
 
-def _format_reachable(spec: ClusterSpec, said: ObservedStore) -> Text:
-    if not said.version:
+def _format_reachable(spec: ClusterSpec, store: ObservedStore) -> Text:
+    if not store.version:
         return say("{place} is reachable.", place=get_discovery_target(spec))
     return say(
         "{place} is reachable and runs etcd {version}.",
         place=get_discovery_target(spec),
-        version=said.version,
+        version=store.version,
     )
 
 
-def _check_clock(spec: ClusterSpec, said: ObservedStore) -> Iterator[Finding]:
-    ahead = said.clock_ahead
+def _check_clock(spec: ClusterSpec, store: ObservedStore) -> Iterator[Finding]:
+    ahead = store.clock_ahead
     if ahead is None or abs(ahead) < MAX_CLOCK_SKEW_SECONDS:
         return
     text = say(
@@ -87,23 +87,27 @@ def _check_clock(spec: ClusterSpec, said: ObservedStore) -> Iterator[Finding]:
     yield _build_finding(FindingLevel.NOTE, "store_clock_differs", text, advice)
 
 
-def _check_store_name(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
+def _check_store_name(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
     """Whether members know the name they are to dial, on the network they are on."""
-    ticket = spec.ticket
-    where = parse_url(ticket.url or next(iter(ticket.endpoints), "") or ticket.service)
-    if where is None or not spec.capabilities.networks or ticket.attach_on:
+    discovery_config = spec.ticket
+    url = parse_url(
+        discovery_config.url
+        or next(iter(discovery_config.endpoints), "")
+        or discovery_config.service
+    )
+    if url is None or not spec.capabilities.networks or discovery_config.attach_on:
         return
-    if "." in where.host:
+    if "." in url.host:
         return  # a number, or a name that the engine's own name servers know
     for host in spec.hosts:
-        driver = networks_of(tools.drivers[host])
+        driver = networks_of(backends.drivers[host])
         names = driver.names_on_network(spec.network) if spec.network else {}
-        if where.host in names:
+        if url.host in names:
             text = say(
                 "On the network {network}, {name} is the name of {owner}.",
                 network=spec.network_name,
-                name=where.host,
-                owner=names[where.host],
+                name=url.host,
+                owner=names[url.host],
             )
             yield _build_finding(FindingLevel.PASS, "store_name_known", text)
             continue
@@ -111,31 +115,33 @@ def _check_store_name(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
             "On the network {network}, nothing is named {name}, so members could not "
             "reach it.",
             network=spec.network_name,
-            name=where.host,
+            name=url.host,
         )
         advice = say("Choose the store's network, or use another address.")
         yield _build_finding(FindingLevel.BLOCK, "store_name_unknown", text, advice)
 
 
-def _check_token(spec: ClusterSpec, seen: ObservedToken | None) -> Iterator[Finding]:
-    before = tickets.find_previous_use(spec)
-    if before is not None and before.cluster_name:
-        name = before.cluster_name
+def _check_token(
+    spec: ClusterSpec, observed: ObservedToken | None
+) -> Iterator[Finding]:
+    previous_use = tickets.find_previous_use(spec)
+    if previous_use is not None and previous_use.cluster_name:
+        name = previous_use.cluster_name
         text = say("The cluster {name} already used this token.", name=name)
         yield _build_finding(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
-    elif seen is not None and seen.registrations:
-        names = ", ".join(r.name for r in seen.registrations)
+    elif observed is not None and observed.registrations:
+        names = ", ".join(r.name for r in observed.registrations)
         text = say("Members already registered with this token: {names}.", names=names)
         yield _build_finding(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
-    elif before is not None:
+    elif previous_use is not None:
         text = say("This token was already used or revoked.")
         yield _build_finding(FindingLevel.BLOCK, "token_used", text, NEW_TOKEN)
-    elif seen is None or seen.size is None:
+    elif observed is None or observed.size is None:
         yield from _check_unknown_token(spec)
-    elif seen.size != str(spec.size):
+    elif observed.size != str(spec.size):
         text = say(
             "The token's cluster size is {found}, but the cluster's is {size}.",
-            found=seen.size[:20],
+            found=observed.size[:20],
             size=spec.size,
         )
         yield _build_finding(FindingLevel.BLOCK, "token_size", text, NEW_TOKEN)
@@ -159,9 +165,9 @@ def _check_unknown_token(spec: ClusterSpec) -> Iterator[Finding]:
     yield _build_finding(FindingLevel.PASS, "token_fresh", text)
 
 
-def _check_dns_image(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
-    host, image = spec.hosts[0], tools.discovery_context.dns_image
-    if tools.drivers[host].find_image(image) is not None:
+def _check_dns_image(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
+    host, image = spec.hosts[0], backends.discovery_context.dns_image
+    if backends.drivers[host].find_image(image) is not None:
         text = say("{reference} is on {host}.", reference=image, host=host)
         yield _build_finding(FindingLevel.PASS, "dns_image_present", text)
         return
@@ -171,10 +177,10 @@ def _check_dns_image(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
     yield _build_finding(FindingLevel.NOTE, "dns_image_absent", text)
 
 
-def _check_zone(spec: ClusterSpec, tools: Backends) -> Iterator[Finding]:
+def _check_zone(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
     """Ask the very name servers that the members will ask, record by record."""
     zone = build_zone(spec)
-    servers = tools.discovery_context.name_servers(spec.ticket.name_servers)
+    servers = backends.discovery_context.name_servers(spec.ticket.name_servers)
     found = zone_findings(zone, servers.inspect(zone))
     yield from found
     if any(finding.level == FindingLevel.BLOCK for finding in found):

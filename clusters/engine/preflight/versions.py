@@ -24,10 +24,10 @@ def check_version(spec: ClusterSpec) -> Iterator[Finding]:
         found.append(check_proxy_support(spec.bootstrap, version))
     if spec.serves:
         found.append(check_store_support(StoreProtocol(spec.serves), version))
-    wrong = [one for one in found if one is not None]
-    for one in wrong:
+    problems = [one for one in found if one is not None]
+    for one in problems:
         yield Finding(code=one.code, level=FindingLevel.BLOCK, text=one.text)
-    if not wrong:
+    if not problems:
         text = say(
             "etcd {version} supports the bootstrap mode {mode}.",
             version=spec.version,

@@ -21,20 +21,20 @@ class StepHandler:
     def observe(self, job: Job) -> Any:
         return None
 
-    def evaluate(self, job: Job, seen: Any) -> Outcome | None:
+    def evaluate(self, job: Job, observed: Any) -> Outcome | None:
         return None
 
-    def apply(self, job: Job, seen: Any) -> None:
+    def apply(self, job: Job, observed: Any) -> None:
         """Make the one call; nothing for steps that only look."""
 
-    def verify(self, job: Job, seen: Any) -> Outcome | None:
-        return self.evaluate(job, seen)
+    def verify(self, job: Job, observed: Any) -> Outcome | None:
+        return self.evaluate(job, observed)
 
 
-def name_conflict_failure(kind: Text, seen: ObservedObject) -> Failed:
+def name_conflict_failure(kind: Text, observed: ObservedObject) -> Failed:
     """The failure for a name that belongs to something else, which is never changed."""
-    owner = seen.labels.get(f"{LABEL}.cluster")
-    whose = (
+    owner = observed.labels.get(f"{LABEL}.cluster")
+    owner_text = (
         say("the cluster {name} of another panel", name=owner)
         if owner
         else say("something that this panel did not create")
@@ -44,9 +44,9 @@ def name_conflict_failure(kind: Text, seen: ObservedObject) -> Failed:
         why=say(
             "The {kind} {name} ({id}) belongs to {whose} and was not changed.",
             kind=kind,
-            name=seen.name,
-            id=seen.id[:12],
-            whose=whose,
+            name=observed.name,
+            id=observed.id[:12],
+            whose=owner_text,
         ),
         advice=say(
             "Choose another cluster name, or remove it yourself if you no longer need "
@@ -60,14 +60,16 @@ NETWORK = say("network")
 VOLUME = say("volume")
 
 
-def evaluate_findings(seen: Sequence[Finding], accepted: Collection[str]) -> Outcome:
+def evaluate_findings(
+    findings: Sequence[Finding], accepted: Collection[str]
+) -> Outcome:
     """The outcome of findings: blocks stop the step, and so do warnings that were not
     accepted."""
-    stops = [finding for finding in seen if _is_blocking(finding, accepted)]
-    if not stops:
-        count = sum(f.level == FindingLevel.PASS for f in seen)
+    blocking = [finding for finding in findings if _is_blocking(finding, accepted)]
+    if not blocking:
+        count = sum(f.level == FindingLevel.PASS for f in findings)
         return Done(message=say("checks passed: {count}", count=count))
-    first = stops[0]
+    first = blocking[0]
     advice = first.advice
     if first.level == FindingLevel.WARN:
         advice = say(
@@ -77,7 +79,7 @@ def evaluate_findings(seen: Sequence[Finding], accepted: Collection[str]) -> Out
         code=first.code,
         why=first.text,
         advice=advice,
-        evidence=tuple(finding.text for finding in stops),
+        evidence=tuple(finding.text for finding in blocking),
         touched=False,
     )
 

@@ -22,7 +22,7 @@ from clusters.engine.steps.base import StepHandler, evaluate_findings
 class CommitOptions(StepHandler):
     """The definition follows the members, which all have the options by now."""
 
-    def evaluate(self, job: Job, seen: None) -> Outcome | None:
+    def evaluate(self, job: Job, observed: None) -> Outcome | None:
         return Done(message=say("all members use these settings"))
 
 
@@ -32,13 +32,13 @@ class CheckChange(StepHandler):
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
 
-    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return evaluate_findings(seen, job.accepted)
+    def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
+        return evaluate_findings(observed, job.accepted)
 
 
 def _findings(job: Job) -> Iterator[Finding]:
     spec, reports = job.spec, probe_members(job.spec, job.backends)
-    serving = frozenset(name for name, said in reports.items() if said.serves)
+    serving = frozenset(name for name, report in reports.items() if report.serves)
     voters = [member.name for member in spec.voters if member.counts]
     alive = len(serving.intersection(voters))
     if alive < quorum(len(voters)):
@@ -58,8 +58,8 @@ def _findings(job: Job) -> Iterator[Finding]:
     if spec.former_version:
         yield from _check_version_change(spec, reports)
     if spec.rounds:
-        data = max(said.db_size for said in reports.values())
-        for found in quota_problems(spec.rounds[-1], data):
+        db_size = max(report.db_size for report in reports.values())
+        for found in quota_problems(spec.rounds[-1], db_size):
             yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
     joining = [m for m in spec.peers if m.waits_to_join and m.name not in spec.named]
     if not joining:
@@ -73,22 +73,22 @@ def _check_version_change(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Iterator[Finding]:
     """All members change to another release together, with data that is sound."""
-    down = [name for name, said in reports.items() if not said.serves]
+    down = [name for name, report in reports.items() if not report.serves]
     if down:
         names = ", ".join(down)
         text = say("{names} must serve first.", names=names)
         yield Finding(code="other_member_down", level=FindingLevel.BLOCK, text=text)
-    alarms = sorted({alarm for said in reports.values() for alarm in said.alarms})
+    alarms = sorted({alarm for report in reports.values() for alarm in report.alarms})
     if alarms:
         text = say("There is an alarm: {names}.", names=", ".join(alarms))
         advice = say("Clear its cause first, then try again.")
         yield Finding(
             code="alarm_raised", level=FindingLevel.BLOCK, text=text, advice=advice
         )
-    then = Version.parse(spec.version)
-    running = [v for said in reports.values() if (v := Version.parse(said.version))]
-    if then is not None and running and min(running) < then:
-        for found in upgrade_path_problems(min(running), then):
+    target = Version.parse(spec.version)
+    running = [v for report in reports.values() if (v := Version.parse(report.version))]
+    if target is not None and running and min(running) < target:
+        for found in upgrade_path_problems(min(running), target):
             yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
 
 

@@ -16,49 +16,51 @@ _PAUSE_SECONDS = 0.2
 
 
 def fetch_hashes(
-    spec: ClusterSpec, tools: Backends, names: Collection[str], revision: int
+    spec: ClusterSpec, backends: Backends, names: Collection[str], revision: int
 ) -> Mapping[str, KeyspaceHash]:
     """What each of the members holds; whoever does not tell is left out.
 
     They are asked again until one compaction holds for all: another one gives another
     hash of the same data.
     """
-    told: dict[str, KeyspaceHash] = {}
+    by_member: dict[str, KeyspaceHash] = {}
     for attempt in range(_MAX_ATTEMPTS):
         if attempt:
             threading.Event().wait(_PAUSE_SECONDS)
         with ThreadPoolExecutor(max_workers=max(len(names), 1)) as threads:
-            asked = threads.map(lambda n: _fetch_hash(spec, tools, n, revision), names)
-            answers = dict(zip(names, asked, strict=True))
-        told = {name: hashed for name, hashed in answers.items() if hashed}
-        compacted = {hashed.compact_revision for hashed in told.values()}
-        if len(told) == len(names) and len(compacted) == 1:
+            results = threads.map(
+                lambda n: _fetch_hash(spec, backends, n, revision), names
+            )
+            answers = dict(zip(names, results, strict=True))
+        by_member = {name: hashed for name, hashed in answers.items() if hashed}
+        compacted = {hashed.compact_revision for hashed in by_member.values()}
+        if len(by_member) == len(names) and len(compacted) == 1:
             break
-    return told
+    return by_member
 
 
 def compare_hashes(
-    members: Collection[MemberSpec], told: Mapping[str, KeyspaceHash], source: str
+    members: Collection[MemberSpec], by_member: Mapping[str, KeyspaceHash], source: str
 ) -> dict[str, str]:
     """Who holds the same as the source (core.snapshots.Copy)."""
-    own = told[source]
-    held = {}
+    source_hash = by_member[source]
+    states = {}
     for member in members:
-        hashed = told.get(member.name)
-        if hashed is None or hashed.compact_revision != own.compact_revision:
-            held[member.name] = DataComparison.SILENT.value
+        hashed = by_member.get(member.name)
+        if hashed is None or hashed.compact_revision != source_hash.compact_revision:
+            states[member.name] = DataComparison.SILENT.value
         else:
-            same = hashed.hash_kv == own.hash_kv
-            held[member.name] = (
+            same = hashed.hash_kv == source_hash.hash_kv
+            states[member.name] = (
                 DataComparison.SAME if same else DataComparison.OTHER
             ).value
-    return held
+    return states
 
 
 def _fetch_hash(
-    spec: ClusterSpec, tools: Backends, name: str, revision: int
+    spec: ClusterSpec, backends: Backends, name: str, revision: int
 ) -> KeyspaceHash | None:
     try:
-        return tools.etcd(spec).snapshots(name).hashed(revision)
+        return backends.etcd(spec).snapshots(name).hashed(revision)
     except Unavailable:
         return None

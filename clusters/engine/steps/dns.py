@@ -30,46 +30,46 @@ class DnsHandler(StepHandler):
 class CreateDns(DnsHandler):
     """Made, with the zone of this cluster."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None:
             return None
-        if not job.owns(seen):
-            return name_conflict_failure(CONTAINER, seen)
-        return Done(message=say("{name} is created", name=seen.name))
+        if not job.owns(observed):
+            return name_conflict_failure(CONTAINER, observed)
+        return Done(message=say("{name} is created", name=observed.name))
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         services_of(job.driver).create_service(build_dns_service(job))
 
 
 class StartDns(DnsHandler):
     """Running, with its files in it."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None:
             return Failed(
                 code="dns_lost",
                 why=say("{name} was removed outside the panel.", name=job.step.target),
                 advice=say("Retry the operation to create what is missing."),
             )
-        if not job.owns(seen):
-            return name_conflict_failure(CONTAINER, seen)
-        if seen.state == RunState.RUNNING:
-            return Done(message=say("started {when}", when=seen.started_at[:19]))
+        if not job.owns(observed):
+            return name_conflict_failure(CONTAINER, observed)
+        if observed.state == RunState.RUNNING:
+            return Done(message=say("started {when}", when=observed.started_at[:19]))
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None and job.owns(seen):
-            services_of(job.driver).start_service(seen.id, build_dns_files(job))
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None and job.owns(observed):
+            services_of(job.driver).start_service(observed.id, build_dns_files(job))
 
-    def verify(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is not None and seen.state == RunState.EXITED:
+    def verify(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is not None and observed.state == RunState.EXITED:
             return Failed(
                 code="dns_exited",
-                why=say("{name} exited unexpectedly.", name=seen.name),
+                why=say("{name} exited unexpectedly.", name=observed.name),
                 advice=say("See its last log lines below."),
-                evidence=job.driver.log_tail(seen.name, 20),
+                evidence=job.driver.log_tail(observed.name, 20),
             )
-        return self.evaluate(job, seen)
+        return self.evaluate(job, observed)
 
 
 class AwaitDns(StepHandler):
@@ -78,22 +78,26 @@ class AwaitDns(StepHandler):
     def observe(self, job: Job) -> tuple[Finding, ...] | None:
         address = services_of(job.driver).published_udp(job.step.target, DNS_PORT)
         if not address:
-            seen = job.driver.find_instance(job.step.target)
-            runs = seen is not None and seen.state == RunState.RUNNING
+            observed = job.driver.find_instance(job.step.target)
+            runs = observed is not None and observed.state == RunState.RUNNING
             return () if runs else None
         zone = build_zone(job.spec)
         servers = job.backends.discovery_context.name_servers((address,))
         return zone_findings(zone, servers.inspect(zone))
 
-    def evaluate(self, job: Job, seen: tuple[Finding, ...] | None) -> Outcome | None:
-        if seen is None:
-            why = say("{name} is not running yet", name=job.step.target)
-            return NotYet(why=why, retry_in=POLL_SECONDS)
-        if not seen:
+    def evaluate(
+        self, job: Job, observed: tuple[Finding, ...] | None
+    ) -> Outcome | None:
+        if observed is None:
+            reason = say("{name} is not running yet", name=job.step.target)
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
+        if not observed:
             return Done(message=say("running; cannot be queried from the panel"))
-        wrong = [finding for finding in seen if finding.level == FindingLevel.BLOCK]
-        if wrong:
-            return NotYet(why=wrong[0].text, retry_in=POLL_SECONDS)
+        blocking = [
+            finding for finding in observed if finding.level == FindingLevel.BLOCK
+        ]
+        if blocking:
+            return NotYet(why=blocking[0].text, retry_in=POLL_SECONDS)
         count = len(job.spec.voters)
         return Done(
             message=say("the records of all members are correct ({count})", count=count)
@@ -103,35 +107,35 @@ class AwaitDns(StepHandler):
 class RemoveDns(DnsHandler):
     """Gone; it keeps no data."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None:
             return Done(message=say("removed"))
-        if not job.owns(seen):
+        if not job.owns(observed):
             return Done(
                 message=say(
                     "{name} does not belong to this cluster: not removed",
-                    name=seen.name,
+                    name=observed.name,
                 )
             )
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None and job.owns(seen):
-            job.driver.remove_instance(seen.id)
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None and job.owns(observed):
+            job.driver.remove_instance(observed.id)
 
 
 def build_dns_service(job: Job) -> ServiceSpec:
     """Everything that makes the name server what it is."""
     spec = job.spec
     image = job.images.get(DNS_PIN, job.backends.discovery_context.dns_image)
-    mark = spec_hash({"image": image, "files": build_dns_files(job)})
+    digest = spec_hash({"image": image, "files": build_dns_files(job)})
     return ServiceSpec(
         name=spec.dns_instance,
         image=image,
         address=spec.ticket.dns_address,
         network=spec.network_name,
         command=("-conf", COREFILE_PATH),
-        labels=job.labels | {f"{LABEL}.spec": mark},
+        labels=job.labels | {f"{LABEL}.spec": digest},
         files=build_dns_files(job),
         published_udp=DNS_PORT,
     )

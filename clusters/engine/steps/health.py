@@ -50,19 +50,23 @@ class AwaitHealth(StepHandler):
     def observe(self, job: Job) -> ProbeResults:
         reports = probe_members(job.spec, job.backends)
         job.reports.update(reports)
-        silent = [m for m in job.spec.peers if not reports[m.name].reachable]
-        found = [_instance(job, member) for member in silent]
-        ended = [seen for seen in found if seen and seen.state == RunState.EXITED]
+        unreachable = [m for m in job.spec.peers if not reports[m.name].reachable]
+        found = [_instance(job, member) for member in unreachable]
+        ended = [
+            observed
+            for observed in found
+            if observed and observed.state == RunState.EXITED
+        ]
         return ProbeResults(reports=reports, ended=tuple(ended))
 
-    def evaluate(self, job: Job, seen: ProbeResults) -> Outcome | None:
-        for ended in seen.ended:
+    def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
+        for ended in observed.ended:
             if not _should_restart(job, ended):
                 return exit_failure(job, ended.name, ended)
-        return None if seen.ended else check_formation(job.spec, seen.reports)
+        return None if observed.ended else check_formation(job.spec, observed.reports)
 
-    def apply(self, job: Job, seen: ProbeResults) -> None:
-        for ended in seen.ended:
+    def apply(self, job: Job, observed: ProbeResults) -> None:
+        for ended in observed.ended:
             job.scratch[ended.name] = "restarted"
             host = job.spec.member(ended.member).host
             job.backends.drivers[host].start_instance(ended.id)
@@ -82,29 +86,29 @@ class AwaitMember(StepHandler):
     def observe(self, job: Job) -> ProbeResults:
         report = job.etcd.probe(job.member.name, PROBE_TIMEOUT)
         # While a stranger has its port, it is the member itself that has ended.
-        is_there = report.reachable and not report.serves
-        is_there = is_there or is_member_serving(job.spec, job.member, report)
-        seen = None if is_there else _instance(job, job.member)
-        ended = (seen,) if seen and seen.state in _DOWN else ()
+        is_present = report.reachable and not report.serves
+        is_present = is_present or is_member_serving(job.spec, job.member, report)
+        observed = None if is_present else _instance(job, job.member)
+        ended = (observed,) if observed and observed.state in _DOWN else ()
         return ProbeResults(reports={job.member.name: report}, ended=ended)
 
-    def evaluate(self, job: Job, seen: ProbeResults) -> Outcome | None:
-        if seen.ended:
-            problem = exit_failure(job, job.instance, seen.ended[0])
+    def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
+        if observed.ended:
+            problem = exit_failure(job, job.instance, observed.ended[0])
             # An engine starts it again, which may help unless it is this.
             if (
-                seen.ended[0].state == RunState.EXITED
+                observed.ended[0].state == RunState.EXITED
                 or problem.code in PERMANENT_CAUSES
             ):
                 return _with_quorum_status(job, problem)
-        if is_member_serving(job.spec, job.member, seen.reports[job.member.name]):
-            found = seen.reports[job.member.name].version
+        if is_member_serving(job.spec, job.member, observed.reports[job.member.name]):
+            found = observed.reports[job.member.name].version
             known = {None, Version.parse(job.spec.version)}
             if job.spec.has_new_image and Version.parse(found) not in known:
                 return _wrong_version_failure(job, found)
             return Done(message=say("{name} is serving", name=job.member.name))
-        why = say("{name} is not serving yet", name=job.member.name)
-        return NotYet(why=why, retry_in=POLL_SECONDS)
+        reason = say("{name} is not serving yet", name=job.member.name)
+        return NotYet(why=reason, retry_in=POLL_SECONDS)
 
 
 def _wrong_version_failure(job: Job, found: str) -> Failed:
@@ -155,10 +159,10 @@ def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
             advice=say("Check that the host is reachable, then retry."),
         )
     found, lines = _diagnose_logs(job)
-    why = say("No quorum after {seconds} s: {why}", seconds=seconds, why=outcome.why)
+    reason = say("No quorum after {seconds} s: {why}", seconds=seconds, why=outcome.why)
     return Failed(
         code="quorum_timeout",
-        why=say("{why}. {cause}", why=why, cause=found.cause) if found else why,
+        why=say("{why}. {cause}", why=reason, cause=found.cause) if found else reason,
         advice=found.advice if found else say("See the members' last log lines below."),
         evidence=lines,
         remedy=found.remedy if found else "",
@@ -171,14 +175,14 @@ def _member_timeout_failure(job: Job, seconds: int) -> Failed:
     with suppress(BackendError):
         lines = job.driver.log_tail(job.instance, LINES_TO_READ)
     found = explain_log(lines)
-    why = say(
+    reason = say(
         "{name} is not serving after {seconds} s.",
         name=job.member.name,
         seconds=seconds,
     )
     problem = Failed(
         code=found.code if found else "quorum_timeout",
-        why=say("{first} {then}", first=why, then=found.cause) if found else why,
+        why=say("{first} {then}", first=reason, then=found.cause) if found else reason,
         advice=found.advice if found else say("See its last log lines below."),
         evidence=select_evidence(lines, found),
         remedy=found.remedy if found else "",
@@ -191,15 +195,17 @@ def _with_quorum_status(job: Job, problem: Failed) -> Failed:
     reports = probe_members(job.spec, job.backends)
     serving = sum(report.serves for report in reports.values())
     needed = quorum(job.spec.size)
-    standing = say("The other members have a quorum.")
+    quorum_status = say("The other members have a quorum.")
     if serving < needed:
-        standing = say(
+        quorum_status = say(
             "There is no quorum: {serving} of {size} serving, {needed} needed.",
             serving=serving,
             size=job.spec.size,
             needed=needed,
         )
-    return replace(problem, why=say("{first} {then}", first=problem.why, then=standing))
+    return replace(
+        problem, why=say("{first} {then}", first=problem.why, then=quorum_status)
+    )
 
 
 def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
@@ -207,10 +213,10 @@ def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Fa
     found, lines = _diagnose_logs(job)
     if found and found.code == "discovery_waiting":
         found = None  # which `outcome` says better, from the registry itself
-    why = say("After {seconds} s: {why}", seconds=seconds, why=outcome.why)
+    reason = say("After {seconds} s: {why}", seconds=seconds, why=outcome.why)
     return Failed(
         code="discovery_timeout",
-        why=say("{why}. {cause}", why=why, cause=found.cause) if found else why,
+        why=say("{why}. {cause}", why=reason, cause=found.cause) if found else reason,
         advice=say(
             "Check that {place} is reachable and why the other members did not start. "
             "Then retry, which uses a new token.",

@@ -14,12 +14,12 @@ class CheckHost(StepHandler):
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(check_host(job.spec, job.step.host, job.backends))
 
-    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return evaluate_findings(seen, job.accepted)
+    def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
+        return evaluate_findings(observed, job.accepted)
 
 
 class ForgetCluster(StepHandler):
     """The definition and its ports; the journal removes them with the record."""
 
-    def evaluate(self, job: Job, seen: object) -> Outcome | None:
+    def evaluate(self, job: Job, observed: object) -> Outcome | None:
         return Done(message=say("the configuration was deleted and its ports released"))

@@ -25,20 +25,22 @@ class PullImage(StepHandler):
     def observe(self, job: Job) -> ObservedImage | None:
         return job.driver.find_image(get_image_reference(job))
 
-    def evaluate(self, job: Job, seen: ObservedImage | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedImage | None) -> Outcome | None:
+        if observed is None:
             return None
         return Done(
             message=say(
-                "{reference} is {pinned}", reference=seen.reference, pinned=seen.pinned
+                "{reference} is {pinned}",
+                reference=observed.reference,
+                pinned=observed.pinned,
             ),
-            result={"pinned": seen.pinned},
+            result={"pinned": observed.pinned},
         )
 
-    def apply(self, job: Job, seen: ObservedImage | None) -> None:
+    def apply(self, job: Job, observed: ObservedImage | None) -> None:
         job.driver.pull_image(get_image_reference(job), job.progress, job.stop)
 
-    def verify(self, job: Job, seen: ObservedImage | None) -> Outcome | None:
-        if seen is None and job.stop():
+    def verify(self, job: Job, observed: ObservedImage | None) -> Outcome | None:
+        if observed is None and job.stop():
             return NotYet(why=say("the pull was cancelled"), retry_in=1.0)
-        return self.evaluate(job, seen)
+        return self.evaluate(job, observed)

@@ -14,11 +14,11 @@ class MoveLeader(StepHandler):
     def observe(self, job: Job) -> MembershipState:
         return fetch_membership(job)
 
-    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
-        name, chosen = job.member.name, seen.by_name.get(job.member.name, 0)
-        if chosen and seen.leader == chosen:
+    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+        name, chosen = job.member.name, observed.by_name.get(job.member.name, 0)
+        if chosen and observed.leader == chosen:
             return Done(message=say("{name} is the leader", name=name))
-        if chosen in seen.serving:
+        if chosen in observed.serving:
             return None
         return Failed(
             code="member_down",
@@ -26,8 +26,8 @@ class MoveLeader(StepHandler):
             advice=say("Start it first, or choose another member."),
         )
 
-    def apply(self, job: Job, seen: MembershipState) -> None:
-        seen.calls.move_leader(seen.by_name[job.member.name])
+    def apply(self, job: Job, observed: MembershipState) -> None:
+        observed.calls.move_leader(observed.by_name[job.member.name])
 
 
 class HandOverLeadership(StepHandler):
@@ -39,26 +39,26 @@ class HandOverLeadership(StepHandler):
         except Unavailable:  # without a quorum nobody leads
             return None
 
-    def evaluate(self, job: Job, seen: MembershipState | None) -> Outcome | None:
+    def evaluate(self, job: Job, observed: MembershipState | None) -> Outcome | None:
         name = job.member.name
-        if seen is None or seen.leader != seen.by_name.get(name, 0):
+        if observed is None or observed.leader != observed.by_name.get(name, 0):
             return Done(message=say("{name} is not the leader", name=name))
-        if _choose_successor(job, seen) is None:
+        if _choose_successor(job, observed) is None:
             return Done(message=say("no other member can become the leader"))
         return None
 
-    def apply(self, job: Job, seen: MembershipState | None) -> None:
-        successor = _choose_successor(job, seen) if seen else None
-        if seen and successor is not None:
-            seen.calls.move_leader(successor)
+    def apply(self, job: Job, observed: MembershipState | None) -> None:
+        successor = _choose_successor(job, observed) if observed else None
+        if observed and successor is not None:
+            observed.calls.move_leader(successor)
 
 
-def _choose_successor(job: Job, seen: MembershipState) -> int | None:
+def _choose_successor(job: Job, observed: MembershipState) -> int | None:
     """A voter that serves, and rather one that stays."""
     others = {
-        name: identity
-        for name, identity in seen.by_name.items()
-        if identity in seen.serving and name != job.member.name
+        name: member_id
+        for name, member_id in observed.by_name.items()
+        if member_id in observed.serving and name != job.member.name
     }
     staying = [found for name, found in others.items() if name not in job.spec.named]
     return next(iter(staying or others.values()), None)

@@ -11,22 +11,22 @@ from clusters.models.cluster_login import LoginLostError
 NO_QUORUM, UNANSWERED = "login_without_quorum", "login_unanswered"
 
 
-def get_auth_error(spec: ClusterSpec, said: MemberReport) -> BackendError | None:
+def get_auth_error(spec: ClusterSpec, report: MemberReport) -> BackendError | None:
     """Why a member does not let the panel in; None when it does, or wants no login."""
-    if not said.wants_login or said.is_authenticated:
+    if not report.wants_login or report.is_authenticated:
         return None
     try:
         login = Cluster.objects.get(name=spec.name).login
     except LoginLostError as error:
         return error
-    if login is None or said.is_login_refused:
+    if login is None or report.is_login_refused:
         return (
             credentials_rejected_error(login) if login else credentials_required_error()
         )
-    if said.error == NO_LEADER:
+    if report.error == NO_LEADER:
         return no_quorum_auth_error()
     text = say(
-        "{name} has not answered the authentication request yet.", name=said.endpoint
+        "{name} has not answered the authentication request yet.", name=report.endpoint
     )
     return Unavailable(text, code=UNANSWERED)
 

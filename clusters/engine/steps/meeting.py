@@ -26,8 +26,8 @@ class CheckDiscovery(StepHandler):
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(check_discovery(job.spec, job.backends))
 
-    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return evaluate_findings(seen, job.accepted)
+    def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
+        return evaluate_findings(observed, job.accepted)
 
 
 class PrepareToken(StepHandler):
@@ -37,37 +37,39 @@ class PrepareToken(StepHandler):
         key = get_registry_key(job.spec.bootstrap, _get_discovery_config(job))
         return _registry(job).inspect(key) if key else None
 
-    def evaluate(self, job: Job, seen: ObservedToken | None) -> Outcome | None:
-        if seen is None or (seen.size is None and seen.is_fresh):
+    def evaluate(self, job: Job, observed: ObservedToken | None) -> Outcome | None:
+        if observed is None or (observed.size is None and observed.is_fresh):
             return None
-        problem = validate_token(job, seen)
+        problem = validate_token(job, observed)
         if problem is not None:
             return problem
-        place = job.step.target
+        target = job.step.target
         message = say(
             "a token from {place} for cluster size {size}",
-            place=place,
+            place=target,
             size=job.spec.size,
         )
         return Done(message=message, result={"url": _get_discovery_config(job).url})
 
-    def apply(self, job: Job, seen: ObservedToken | None) -> None:
-        spec, ticket = job.spec, _get_discovery_config(job)
+    def apply(self, job: Job, observed: ObservedToken | None) -> None:
+        spec, discovery_config = job.spec, _get_discovery_config(job)
         if spec.bootstrap != BootstrapMode.DISCOVERY_PUBLIC:
-            key = get_registry_key(spec.bootstrap, ticket)
-            job.backends.discovery_context.store(ticket).write_size(key, spec.size)
-        elif not ticket.url:
-            issuer = job.backends.discovery_context.issuer(ticket.service)
+            key = get_registry_key(spec.bootstrap, discovery_config)
+            job.backends.discovery_context.store(discovery_config).write_size(
+                key, spec.size
+            )
+        elif not discovery_config.url:
+            issuer = job.backends.discovery_context.issuer(discovery_config.service)
             job.scratch["url"] = issuer.create_token(spec.size)
 
-    def verify(self, job: Job, seen: ObservedToken | None) -> Outcome | None:
-        if seen is None:
+    def verify(self, job: Job, observed: ObservedToken | None) -> Outcome | None:
+        if observed is None:
             return Failed(
                 code="token_gone",
                 why=say("{place} does not know the token.", place=job.step.target),
                 advice=say("Retry the operation, which uses a new token."),
             )
-        return self.evaluate(job, seen)
+        return self.evaluate(job, observed)
 
 
 class AwaitRegistration(StepHandler):
@@ -79,36 +81,38 @@ class AwaitRegistration(StepHandler):
 
     def observe(self, job: Job) -> ObservedToken | Unavailable | None:
         try:
-            seen = _registry(job).inspect(
+            observed = _registry(job).inspect(
                 get_registry_key(job.spec.bootstrap, job.spec.ticket)
             )
         except Unavailable as error:
             return error
-        names = "" if seen is None else ",".join(r.name for r in seen.registrations)
-        if seen is not None and job.scratch.get("registered") != names:
-            tickets.record_cluster_registrations(job.spec, seen)
+        names = (
+            "" if observed is None else ",".join(r.name for r in observed.registrations)
+        )
+        if observed is not None and job.scratch.get("registered") != names:
+            tickets.record_cluster_registrations(job.spec, observed)
             job.scratch["registered"] = names
-        return seen
+        return observed
 
     def evaluate(
-        self, job: Job, seen: ObservedToken | Unavailable | None
+        self, job: Job, observed: ObservedToken | Unavailable | None
     ) -> Outcome | None:
         spec = job.spec
-        came = list(filter(None, job.scratch.get("registered", "").split(",")))
-        awaited = [m.name for m in spec.voters if m.name not in came]
+        registered = list(filter(None, job.scratch.get("registered", "").split(",")))
+        awaited = [m.name for m in spec.voters if m.name not in registered]
         if not awaited or isinstance(check_formation(spec, job.reports), Done):
-            names = ", ".join(came) or "-"
+            names = ", ".join(registered) or "-"
             return Done(message=say("registered: {names}", names=names))
         count = spec.size - len(awaited)
         numbers = {"current": count, "total": spec.size}
-        if isinstance(seen, Unavailable):
-            return NotYet(why=seen.text, retry_in=POLL_SECONDS, progress=numbers)
+        if isinstance(observed, Unavailable):
+            return NotYet(why=observed.text, retry_in=POLL_SECONDS, progress=numbers)
         return NotYet(
             why=say(
                 "{count} of {size} registered: {names}; waiting for {awaited}",
                 count=count,
                 size=spec.size,
-                names=", ".join(came) or "-",
+                names=", ".join(registered) or "-",
                 awaited=", ".join(awaited),
             ),
             retry_in=POLL_SECONDS,
@@ -122,23 +126,23 @@ class AttachStore(StepHandler):
     def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None or not _is_own_store(job, seen):
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None or not _is_own_store(job, observed):
             return Failed(
                 code="store_gone",
                 why=say("The store {name} does not exist.", name=job.step.target),
                 advice=say("Choose another store, or create one."),
             )
-        if job.spec.network_name in seen.networks:
+        if job.spec.network_name in observed.networks:
             return Done(
                 message=say("connected to the network {name}", name=_network(job))
             )
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None:
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None:
             names = (job.step.target,)
-            job.networks.connect_instance(_network(job), seen.id, names)
+            job.networks.connect_instance(_network(job), observed.id, names)
 
 
 class DetachStore(StepHandler):
@@ -147,41 +151,43 @@ class DetachStore(StepHandler):
     def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        there = seen is not None and _is_own_store(job, seen)
-        if seen is None or not there or _network(job) not in seen.networks:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        is_own = observed is not None and _is_own_store(job, observed)
+        if observed is None or not is_own or _network(job) not in observed.networks:
             return Done(
                 message=say("not connected to the network {name}", name=_network(job))
             )
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None:
-            job.networks.disconnect_instance(_network(job), seen.id)
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None:
+            job.networks.disconnect_instance(_network(job), observed.id)
 
 
-def validate_token(job: Job, seen: ObservedToken) -> Failed | None:
+def validate_token(job: Job, observed: ObservedToken) -> Failed | None:
     """Why a token cannot be this cluster's."""
     size = job.spec.size
-    if seen.registrations:
-        names = ", ".join(r.name for r in seen.registrations)
-        why = say("Members already registered with this token: {names}.", names=names)
-        return Failed(code="token_used", why=why, advice=NEW_TOKEN)
-    if seen.size != str(size):
-        why = say(
+    if observed.registrations:
+        names = ", ".join(r.name for r in observed.registrations)
+        reason = say(
+            "Members already registered with this token: {names}.", names=names
+        )
+        return Failed(code="token_used", why=reason, advice=NEW_TOKEN)
+    if observed.size != str(size):
+        reason = say(
             "The token's cluster size is {found}, but the cluster's is {size}.",
-            found=(seen.size or "?")[:20],
+            found=(observed.size or "?")[:20],
             size=size,
         )
-        return Failed(code="token_size", why=why, advice=NEW_TOKEN)
+        return Failed(code="token_size", why=reason, advice=NEW_TOKEN)
     return None
 
 
 NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
-def _is_own_store(job: Job, seen: ObservedInstance) -> bool:
-    return seen.belongs_to(job.backends.installation, job.step.target)
+def _is_own_store(job: Job, observed: ObservedInstance) -> bool:
+    return observed.belongs_to(job.backends.installation, job.step.target)
 
 
 def _get_discovery_config(job: Job) -> DiscoveryConfig:

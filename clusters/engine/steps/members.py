@@ -35,82 +35,85 @@ class MemberHandler(StepHandler):
 class CreateMember(MemberHandler):
     """Create the instance without starting it: members start together."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None:
             return None
-        if not job.owns(seen):
-            return name_conflict_failure(CONTAINER, seen)
-        if seen.spec_hash == build_launch(job, seen.moved).labels[f"{LABEL}.spec"]:
-            return Done(message=say("{name} is created", name=seen.name))
-        if seen.state == RunState.CREATED:
+        if not job.owns(observed):
+            return name_conflict_failure(CONTAINER, observed)
+        if (
+            observed.spec_hash
+            == build_launch(job, observed.moved).labels[f"{LABEL}.spec"]
+        ):
+            return Done(message=say("{name} is created", name=observed.name))
+        if observed.state == RunState.CREATED:
             return None  # an earlier attempt with other settings: made anew
         return Failed(
             code="spec_differs",
             why=say(
                 "{name} is running with different settings than planned.",
-                name=seen.name,
+                name=observed.name,
             ),
             advice=say("Delete the cluster, or find out what changed the member."),
         )
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is None:
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is None:
             job.driver.create_instance(build_launch(job))
-        elif job.owns(seen):
-            job.driver.remove_instance(seen.id)
+        elif job.owns(observed):
+            job.driver.remove_instance(observed.id)
 
 
 class StartMember(MemberHandler):
     """Start the instance; an immediate exit is explained by its last log lines."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         return (
-            missing_instance_failure(job, seen)
-            or _done_if_running(seen)
-            or _empty_volume_failure(job, seen)
+            missing_instance_failure(job, observed)
+            or _done_if_running(observed)
+            or _empty_volume_failure(job, observed)
         )
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None and job.owns(seen):
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None and job.owns(observed):
             if files := job.backends.discovery_context.access.files:
-                job.driver.put_files(seen.id, files)
-            job.driver.start_instance(seen.id)
+                job.driver.put_files(observed.id, files)
+            job.driver.start_instance(observed.id)
             _await_first_member(job)
 
-    def verify(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is not None and seen.state == RunState.EXITED:
-            return exit_failure(job, job.instance, seen)
-        return self.evaluate(job, seen)
+    def verify(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is not None and observed.state == RunState.EXITED:
+            return exit_failure(job, job.instance, observed)
+        return self.evaluate(job, observed)
 
 
 class SetRestartPolicy(MemberHandler):
     """The host may restart the member from now on."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if (gone := missing_instance_failure(job, seen)) is not None:
-            return gone
-        if seen is not None and seen.restart_policy == RESTART_POLICY:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if (failure := missing_instance_failure(job, observed)) is not None:
+            return failure
+        if observed is not None and observed.restart_policy == RESTART_POLICY:
             return Done(message=say("restarts automatically"))
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None and job.owns(seen):
-            restarts_of(job.driver).set_restart_policy(seen.id)
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None and job.owns(observed):
+            restarts_of(job.driver).set_restart_policy(observed.id)
 
 
 class UnsetRestartPolicy(MemberHandler):
     """The host leaves the member stopped once it has ended: it is to go."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None or not job.owns(seen):
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None or not job.owns(observed):
             return Done(message=say("there is nothing to restart"))
-        if seen.restart_policy in {"", "no"}:
+        if observed.restart_policy in {"", "no"}:
             return Done(message=say("does not restart automatically"))
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None and job.owns(seen):
-            restarts_of(job.driver).set_restart_policy(seen.id, restarts=False)
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None and job.owns(observed):
+            restarts_of(job.driver).set_restart_policy(observed.id, restarts=False)
 
 
 class ForgetMember(StepHandler):
@@ -125,30 +128,30 @@ class ForgetMember(StepHandler):
         except BackendError:
             return ObservedObject(id=job.volume, name=job.volume, labels=job.labels)
 
-    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
-        kept = job.volume if seen is not None and job.owns(seen) else ""
+    def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
+        volume = job.volume if observed is not None and job.owns(observed) else ""
         text = say("{name} is no longer a member", name=job.member.name)
-        return Done(message=text, result={"volume": kept})
+        return Done(message=text, result={"volume": volume})
 
 
 class RemoveMember(MemberHandler):
     """Stop and remove the instance; its data is a separate step."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is None:
             return Done(message=say("removed"))
-        if not job.owns(seen):
+        if not job.owns(observed):
             return Done(
                 message=say(
                     "{name} does not belong to this cluster: not removed",
-                    name=seen.name,
+                    name=observed.name,
                 )
             )
         return None
 
-    def apply(self, job: Job, seen: ObservedInstance | None) -> None:
-        if seen is not None and job.owns(seen):
-            job.driver.remove_instance(seen.id)
+    def apply(self, job: Job, observed: ObservedInstance | None) -> None:
+        if observed is not None and job.owns(observed):
+            job.driver.remove_instance(observed.id)
 
 
 def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
@@ -177,49 +180,57 @@ def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
         "aliases": network_aliases(spec, member) if spec.capabilities.networks else (),
         "name_servers": spec.ticket.name_servers if spec.capabilities.networks else (),
     }
-    then, now = moved
+    old_root, new_root = moved
     # Without them the hash is that of earlier versions.
-    own = {"memory": spec.memory, "cpus": spec.cpus, "own_labels": dict(spec.labels)}
-    settings |= {name: value for name, value in own.items() if value}
-    as_made = settings | {"flags": relocate_flag_paths(flags, now, then)}
+    container_settings = {
+        "memory": spec.memory,
+        "cpus": spec.cpus,
+        "own_labels": dict(spec.labels),
+    }
+    settings |= {name: value for name, value in container_settings.items() if value}
+    original = settings | {"flags": relocate_flag_paths(flags, new_root, old_root)}
     labels = job.labels | {
         f"{LABEL}.member": member.name,
-        f"{LABEL}.spec": spec_hash(as_made),
+        f"{LABEL}.spec": spec_hash(original),
     }
     return LaunchSpec(labels=labels, **settings)
 
 
-def exit_failure(job: Job, name: str, seen: ObservedInstance) -> Failed:
+def exit_failure(job: Job, name: str, observed: ObservedInstance) -> Failed:
     """A member that ended by itself: its last lines and what they mean."""
-    lines = job.backends.drivers[_host_of(job, seen)].log_tail(name, LINES_TO_READ)
+    lines = job.backends.drivers[_host_of(job, observed)].log_tail(name, LINES_TO_READ)
     found = explain_log(lines)
-    why = _describe_exit(seen.member or name, seen)
+    reason = _describe_exit(observed.member or name, observed)
     if found is None:
         last = quote(read_line(lines[-1]).message) if lines else NOTHING
         return Failed(
             code="member_exited",
-            why=say("{why} Last log line: {last}", why=why, last=last) if last else why,
+            why=say("{why} Last log line: {last}", why=reason, last=last)
+            if last
+            else reason,
             advice=say("See its last log lines below."),
             evidence=select_evidence(lines, found),
         )
     return Failed(
         code=found.code,
-        why=say("{why} {cause}", why=why, cause=found.cause),
+        why=say("{why} {cause}", why=reason, cause=found.cause),
         advice=found.advice,
         evidence=select_evidence(lines, found),
         remedy=found.remedy,
     )
 
 
-def _describe_exit(member: str, seen: ObservedInstance) -> Text:
+def _describe_exit(member: str, observed: ObservedInstance) -> Text:
     """Small codes are etcd's own; all others say that something ended it."""
-    if seen.exit_code is not None and seen.exit_code in _ETCD_EXIT_CODES:
+    if observed.exit_code is not None and observed.exit_code in _ETCD_EXIT_CODES:
         return say(
             "{member} exited unexpectedly with code {code}.",
             member=member,
-            code=seen.exit_code,
+            code=observed.exit_code,
         )
-    return say("{member} has stopped. {how}", member=member, how=describe_exit(seen))
+    return say(
+        "{member} has stopped. {how}", member=member, how=describe_exit(observed)
+    )
 
 
 def _await_first_member(job: Job) -> None:
@@ -230,24 +241,26 @@ def _await_first_member(job: Job) -> None:
         job.etcd.await_peer_answer(member.name, HEAD_START_SECONDS)
 
 
-def _host_of(job: Job, seen: ObservedInstance) -> str:
-    return job.step.host or job.spec.member(seen.member).host
+def _host_of(job: Job, observed: ObservedInstance) -> str:
+    return job.step.host or job.spec.member(observed.member).host
 
 
-def missing_instance_failure(job: Job, seen: ObservedInstance | None) -> Failed | None:
-    if seen is None:
+def missing_instance_failure(
+    job: Job, observed: ObservedInstance | None
+) -> Failed | None:
+    if observed is None:
         return Failed(
             code="member_lost",
             why=say("{name} was removed outside the panel.", name=job.instance),
             advice=say("Retry the operation to create what is missing."),
         )
-    return None if job.owns(seen) else name_conflict_failure(CONTAINER, seen)
+    return None if job.owns(observed) else name_conflict_failure(CONTAINER, observed)
 
 
-def _empty_volume_failure(job: Job, seen: ObservedInstance | None) -> Failed | None:
+def _empty_volume_failure(job: Job, observed: ObservedInstance | None) -> Failed | None:
     """The failure for a member whose volume was emptied after it may have voted."""
     has_voted = job.formed and job.member.role == Role.VOTER
-    if seen is None or not has_voted or job.driver.holds_data(seen.id):
+    if observed is None or not has_voted or job.driver.holds_data(observed.id):
         return None
     return Failed(
         code=lost.CODE,
@@ -256,7 +269,7 @@ def _empty_volume_failure(job: Job, seen: ObservedInstance | None) -> Failed | N
     )
 
 
-def _done_if_running(seen: ObservedInstance | None) -> Done | None:
-    if seen is not None and seen.state == RunState.RUNNING:
-        return Done(message=say("started {when}", when=seen.started_at[:19]))
+def _done_if_running(observed: ObservedInstance | None) -> Done | None:
+    if observed is not None and observed.state == RunState.RUNNING:
+        return Done(message=say("started {when}", when=observed.started_at[:19]))
     return None

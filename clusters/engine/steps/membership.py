@@ -51,14 +51,14 @@ class LeaveCluster(StepHandler):
             listed = fetch_membership(job, EXTENDED_PROBE_TIMEOUT)
         return replace(listed, alarmed=listed.calls.alarmed())
 
-    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
-        old = _find_old_entry(job, seen)
-        if old is None and seen.orphaned_alarms:
+    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+        old = _find_old_entry(job, observed)
+        if old is None and observed.orphaned_alarms:
             return None
         if old is None:
             return Done(message=say("{name} has left", name=job.member.name))
-        others = [m for m in seen.members if m.id != old.id and not m.is_learner]
-        serving = sum(member.id in seen.serving for member in others)
+        others = [m for m in observed.members if m.id != old.id and not m.is_learner]
+        serving = sum(member.id in observed.serving for member in others)
         if serving >= quorum(len(others)):
             return None
         return Failed(
@@ -73,12 +73,12 @@ class LeaveCluster(StepHandler):
             advice=say("Start the other members first, then try again."),
         )
 
-    def apply(self, job: Job, seen: MembershipState) -> None:
-        old = _find_old_entry(job, seen)
+    def apply(self, job: Job, observed: MembershipState) -> None:
+        old = _find_old_entry(job, observed)
         if old is not None:
-            seen.calls.remove(old.id)
-        for gone in seen.orphaned_alarms:
-            seen.calls.disarm(gone)
+            observed.calls.remove(old.id)
+        for member_id in observed.orphaned_alarms:
+            observed.calls.disarm(member_id)
 
 
 class RemoveUnknownMember(StepHandler):
@@ -87,13 +87,13 @@ class RemoveUnknownMember(StepHandler):
     def observe(self, job: Job) -> MembershipState:
         return fetch_membership(job)
 
-    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
-        if int(job.step.target, 16) in {member.id for member in seen.members}:
+    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+        if int(job.step.target, 16) in {member.id for member in observed.members}:
             return None
         return Done(message=say("{name} has left", name=job.step.target))
 
-    def apply(self, job: Job, seen: MembershipState) -> None:
-        seen.calls.remove(int(job.step.target, 16))
+    def apply(self, job: Job, observed: MembershipState) -> None:
+        observed.calls.remove(int(job.step.target, 16))
 
 
 class JoinCluster(StepHandler):
@@ -102,19 +102,21 @@ class JoinCluster(StepHandler):
     def observe(self, job: Job) -> MembershipState:
         return fetch_membership(job)
 
-    def evaluate(self, job: Job, seen: MembershipState) -> Outcome | None:
-        new = _find_entry(job.spec, job.member, seen.members)
+    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+        new = _find_entry(job.spec, job.member, observed.members)
         if new is None:
             return None
-        told = {
+        result = {
             "etcd_id": f"{new.id:x}",
-            "initial_cluster": _build_initial_cluster(job.member, new, seen.members),
+            "initial_cluster": _build_initial_cluster(
+                job.member, new, observed.members
+            ),
         }
-        text = say("{name} has the ID {id}", name=job.member.name, id=told["etcd_id"])
-        return Done(message=text, result=told)
+        text = say("{name} has the ID {id}", name=job.member.name, id=result["etcd_id"])
+        return Done(message=text, result=result)
 
-    def apply(self, job: Job, seen: MembershipState) -> None:
-        seen.calls.add_learner(job.spec.peer_url(job.member))
+    def apply(self, job: Job, observed: MembershipState) -> None:
+        observed.calls.add_learner(job.spec.peer_url(job.member))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -136,9 +138,9 @@ class PromoteMember(StepHandler):
             answers=job.etcd.await_peer_answer(job.member.name, PEER_SECONDS),
         )
 
-    def evaluate(self, job: Job, seen: LearnerState) -> Outcome | None:
+    def evaluate(self, job: Job, observed: LearnerState) -> Outcome | None:
         new, name = (
-            _find_entry(job.spec, job.member, seen.listed.members),
+            _find_entry(job.spec, job.member, observed.listed.members),
             job.member.name,
         )
         if new is None:
@@ -149,49 +151,51 @@ class PromoteMember(StepHandler):
             )
         if not new.is_learner:
             return Done(message=say("{name} is a voting member", name=name))
-        if (ended := _instance_failure(job, seen.instance)) is not None:
-            return ended
-        if not seen.answers:
-            why = say("{name} does not answer yet", name=name)
-            return NotYet(why=why, retry_in=POLL_SECONDS)
+        if (failure := _instance_failure(job, observed.instance)) is not None:
+            return failure
+        if not observed.answers:
+            reason = say("{name} does not answer yet", name=name)
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
         return None
 
-    def apply(self, job: Job, seen: LearnerState) -> None:
-        new = _find_entry(job.spec, job.member, seen.listed.members)
+    def apply(self, job: Job, observed: LearnerState) -> None:
+        new = _find_entry(job.spec, job.member, observed.listed.members)
         if new is not None:
-            seen.listed.calls.promote(new.id)
+            observed.listed.calls.promote(new.id)
 
-    def verify(self, job: Job, seen: LearnerState) -> Outcome | None:
-        outcome = self.evaluate(job, seen)
+    def verify(self, job: Job, observed: LearnerState) -> Outcome | None:
+        outcome = self.evaluate(job, observed)
         if outcome is None:
-            why = say("{name} is copying the data", name=job.member.name)
-            return NotYet(why=why, retry_in=POLL_SECONDS)
+            reason = say("{name} is copying the data", name=job.member.name)
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
         return outcome
 
 
-def _instance_failure(job: Job, seen: ObservedInstance | None) -> Failed | None:
-    if seen is not None and seen.state == RunState.EXITED:
-        return exit_failure(job, job.instance, seen)
-    return missing_instance_failure(job, seen)
+def _instance_failure(job: Job, observed: ObservedInstance | None) -> Failed | None:
+    if observed is not None and observed.state == RunState.EXITED:
+        return exit_failure(job, job.instance, observed)
+    return missing_instance_failure(job, observed)
 
 
 def fetch_membership(job: Job, seconds: float = PROBE_TIMEOUT) -> MembershipState:
     """The member list by a voter that has just served a read: the leader, if it is
     there."""
     reports = probe_members(job.spec, job.backends, seconds)
-    serving = {name: said for name, said in reports.items() if said.serves}
+    serving = {name: report for name, report in reports.items() if report.serves}
     if not serving:
         raise Unavailable(
             say("No member of {name} is serving.", name=job.spec.name), code="no_quorum"
         )
-    leads = [name for name, said in serving.items() if said.leader_id == said.member_id]
-    voter = job.spec.member(leads[0] if leads else next(iter(serving)))
-    calls = job.etcd.membership(voter.name)
+    leaders = [
+        name for name, report in serving.items() if report.leader_id == report.member_id
+    ]
+    voter = job.spec.member(leaders[0] if leaders else next(iter(serving)))
+    client = job.etcd.membership(voter.name)
     return MembershipState(
-        calls=calls,
-        members=calls.listed(),
-        serving=frozenset(said.member_id for said in serving.values()),
-        by_name={name: said.member_id for name, said in reports.items()},
+        calls=client,
+        members=client.listed(),
+        serving=frozenset(report.member_id for report in serving.values()),
+        by_name={name: report.member_id for name, report in reports.items()},
         leader=reports[voter.name].leader_id,
     )
 
@@ -214,9 +218,9 @@ def _find_entry(
     return found[0] if found else None
 
 
-def _find_old_entry(job: Job, seen: MembershipState) -> ListedMember | None:
+def _find_old_entry(job: Job, observed: MembershipState) -> ListedMember | None:
     """A learner without a name never started: an earlier attempt has added it."""
-    found = _find_entry(job.spec, job.member, seen.members, by_name=True)
+    found = _find_entry(job.spec, job.member, observed.members, by_name=True)
     is_new = found is not None and found.is_learner and not found.name
     is_new = is_new and job.member.name not in job.spec.named
     return None if is_new else found

@@ -13,14 +13,14 @@ class CreateNetwork(StepHandler):
     def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
 
-    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
+        if observed is None:
             return None
-        if not job.owns(seen):
-            return name_conflict_failure(NETWORK, seen)
-        return Done(message=say("network {name}", name=seen.name))
+        if not job.owns(observed):
+            return name_conflict_failure(NETWORK, observed)
+        return Done(message=say("network {name}", name=observed.name))
 
-    def apply(self, job: Job, seen: ObservedObject | None) -> None:
+    def apply(self, job: Job, observed: ObservedObject | None) -> None:
         job.networks.create_network(job.step.target, job.labels, job.spec.ticket.subnet)
 
 
@@ -30,21 +30,21 @@ class RemoveNetwork(StepHandler):
     def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
 
-    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
+        if observed is None:
             return Done(message=say("the network is removed"))
-        if not job.owns(seen):
+        if not job.owns(observed):
             return Done(
                 message=say(
                     "the network {name} does not belong to this cluster: not removed",
-                    name=seen.name,
+                    name=observed.name,
                 )
             )
         return None
 
-    def apply(self, job: Job, seen: ObservedObject | None) -> None:
-        if seen is not None and job.owns(seen):
-            job.networks.remove_network(seen.id)
+    def apply(self, job: Job, observed: ObservedObject | None) -> None:
+        if observed is not None and job.owns(observed):
+            job.networks.remove_network(observed.id)
 
 
 class JoinNetwork(StepHandler):
@@ -53,12 +53,12 @@ class JoinNetwork(StepHandler):
     def observe(self, job: Job) -> bool | None:
         return job.networks.is_inside(job.step.target)
 
-    def evaluate(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
-        if seen is False:
+    def evaluate(self, job: Job, observed: bool | None) -> Outcome | None:  # noqa: FBT001
+        if observed is False:
             return None
         return Done(message=say("the panel is connected to the network"))
 
-    def apply(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
+    def apply(self, job: Job, observed: bool | None) -> None:  # noqa: FBT001
         job.networks.join_network(job.step.target)
 
 
@@ -70,10 +70,10 @@ class LeaveNetwork(StepHandler):
             return False
         return job.networks.is_inside(job.step.target)
 
-    def evaluate(self, job: Job, seen: bool | None) -> Outcome | None:  # noqa: FBT001
-        if seen:
+    def evaluate(self, job: Job, observed: bool | None) -> Outcome | None:  # noqa: FBT001
+        if observed:
             return None
         return Done(message=say("the panel is not connected to the network"))
 
-    def apply(self, job: Job, seen: bool | None) -> None:  # noqa: FBT001
+    def apply(self, job: Job, observed: bool | None) -> None:  # noqa: FBT001
         job.networks.leave_network(job.step.target)

@@ -17,9 +17,9 @@ class StartProxy(StartMember):
 class AwaitProxy(StartMember):
     """It answers as a proxy, not as a member."""
 
-    def evaluate(self, job: Job, seen: ObservedInstance | None) -> Outcome | None:
-        if seen is not None and seen.state == RunState.EXITED:
-            return exit_failure(job, job.instance, seen)
+    def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
+        if observed is not None and observed.state == RunState.EXITED:
+            return exit_failure(job, job.instance, observed)
         match job.etcd.probe_proxy(job.member.name, PROBE_SECONDS):
             case True:
                 return Done(message=say("{name} is a proxy", name=job.member.name))
@@ -33,5 +33,5 @@ class AwaitProxy(StartMember):
                     advice=say("Choose a larger size, or no extra members."),
                 )
             case _:
-                why = say("{name} does not answer yet", name=job.member.name)
-                return NotYet(why=why, retry_in=POLL_SECONDS)
+                reason = say("{name} does not answer yet", name=job.member.name)
+                return NotYet(why=reason, retry_in=POLL_SECONDS)

@@ -25,15 +25,18 @@ class VersionHandler(StepHandler):
 class PrepareDowngrade(VersionHandler):
     """All members write what the older release can read; before that none may start."""
 
-    def evaluate(self, job: Job, seen: Mapping[str, MemberVersions]) -> Outcome | None:
-        goal = _minor_version(job.spec.version)
+    def evaluate(
+        self, job: Job, observed: Mapping[str, MemberVersions]
+    ) -> Outcome | None:
+        target = _minor_version(job.spec.version)
         waiting = [
             name
-            for name, said in seen.items()
-            if goal not in {_minor_version(said.server), _minor_version(said.storage)}
+            for name, versions in observed.items()
+            if target
+            not in {_minor_version(versions.server), _minor_version(versions.storage)}
         ]
         if not waiting:
-            text = say("all members are compatible with etcd {line}", line=goal)
+            text = say("all members are compatible with etcd {line}", line=target)
             return Done(message=text)
         if "asked" not in job.scratch:
             return None
@@ -43,7 +46,7 @@ class PrepareDowngrade(VersionHandler):
             )
         )
 
-    def apply(self, job: Job, seen: Mapping[str, MemberVersions]) -> None:
+    def apply(self, job: Job, observed: Mapping[str, MemberVersions]) -> None:
         get_maintenance_client(job.spec, job.backends).downgrade(
             _minor_version(job.spec.version)
         )
@@ -56,48 +59,54 @@ class CommitVersion(VersionHandler):
     A downgrade that etcd has not ended by then would hold them back at an upgrade.
     """
 
-    def evaluate(self, job: Job, seen: Mapping[str, MemberVersions]) -> Outcome | None:
-        goal = _minor_version(job.spec.version)
-        works = all(_minor_version(said.cluster) == goal for said in seen.values())
+    def evaluate(
+        self, job: Job, observed: Mapping[str, MemberVersions]
+    ) -> Outcome | None:
+        target = _minor_version(job.spec.version)
+        at_target = all(
+            _minor_version(versions.cluster) == target for versions in observed.values()
+        )
         if "cancelled" not in job.scratch and _may_have_pending_downgrade(
-            job.spec, works=works
+            job.spec, at_target=at_target
         ):
             return None
-        if works:
-            return Done(message=say("the cluster version is {line}", line=goal))
-        return _not_yet(say("the cluster version is not {line} yet", line=goal))
+        if at_target:
+            return Done(message=say("the cluster version is {line}", line=target))
+        return _not_yet(say("the cluster version is not {line} yet", line=target))
 
-    def apply(self, job: Job, seen: Mapping[str, MemberVersions]) -> None:
+    def apply(self, job: Job, observed: Mapping[str, MemberVersions]) -> None:
         get_maintenance_client(job.spec, job.backends).cancel_downgrade()
         job.scratch["cancelled"] = "yes"
 
 
-def _may_have_pending_downgrade(spec: ClusterSpec, *, works: bool) -> bool:
+def _may_have_pending_downgrade(spec: ClusterSpec, *, at_target: bool) -> bool:
     """Whether a downgrade may still be under way."""
-    now, before = Version.parse(spec.version), Version.parse(spec.former_version)
-    if now is None or (before is not None and before.major_minor > now.major_minor):
+    current, before = Version.parse(spec.version), Version.parse(spec.former_version)
+    if current is None or (
+        before is not None and before.major_minor > current.major_minor
+    ):
         return True
-    return not works and now.major_minor > MIN_DOWNGRADE_TARGET
+    return not at_target and current.major_minor > MIN_DOWNGRADE_TARGET
 
 
 def fetch_member_versions(
-    spec: ClusterSpec, tools: Backends
+    spec: ClusterSpec, backends: Backends
 ) -> dict[str, MemberVersions]:
     """What each member that takes part says; Unavailable while one is silent."""
-    etcd = tools.etcd(spec)
+    etcd = backends.etcd(spec)
     return {m.name: etcd.maintenance(m.name).releases() for m in spec.peers}
 
 
-def get_maintenance_client(spec: ClusterSpec, tools: Backends) -> Maintenance:
+def get_maintenance_client(spec: ClusterSpec, backends: Backends) -> Maintenance:
     """One that passes on to the others what it is told."""
-    return tools.etcd(spec).maintenance(spec.voters[0].name)
+    return backends.etcd(spec).maintenance(spec.voters[0].name)
 
 
-def _not_yet(why: Text) -> NotYet:
-    return NotYet(why=why, retry_in=POLL_SECONDS)
+def _not_yet(reason: Text) -> NotYet:
+    return NotYet(why=reason, retry_in=POLL_SECONDS)
 
 
-def _minor_version(written: str) -> str:
+def _minor_version(raw: str) -> str:
     """3.6 of 3.6.17; empty when there is none."""
-    version = Version.parse(written)
+    version = Version.parse(raw)
     return f"{version.major}.{version.minor}" if version else ""

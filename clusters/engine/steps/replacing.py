@@ -18,17 +18,17 @@ class CheckReplacement(StepHandler):
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
 
-    def evaluate(self, job: Job, seen: tuple[Finding, ...]) -> Outcome | None:
-        return evaluate_findings(seen, job.accepted)
+    def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
+        return evaluate_findings(observed, job.accepted)
 
 
 def _findings(job: Job) -> Iterator[Finding]:
     """Whoever serves has its data, whatever was seen before; one that an earlier
     attempt has made is gone on with."""
     reports = probe_members(job.spec, job.backends)
-    serving = [name for name, said in reports.items() if said.serves]
-    goes_on = job.member.role == Role.LEARNER and not job.member.waits_to_join
-    is_lost = goes_on or job.member.name not in serving
+    serving = [name for name, report in reports.items() if report.serves]
+    is_resuming = job.member.role == Role.LEARNER and not job.member.waits_to_join
+    is_lost = is_resuming or job.member.name not in serving
     for found in replace_problems(job.spec, job.member, serving, is_lost=is_lost):
         level = FindingLevel.WARN if found.can_accept else FindingLevel.BLOCK
         yield Finding(code=found.code, level=level, text=found.text)

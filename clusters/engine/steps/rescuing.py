@@ -51,13 +51,13 @@ class SaveRunningData(TakeSnapshot):
     def observe(self, job: Job) -> SnapshotState:
         return super().observe(with_old_members(job))
 
-    def evaluate(self, job: Job, seen: SnapshotState) -> Outcome | None:
-        if seen.taken is not None:
-            return _build_saved_outcome(seen.taken)
+    def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
+        if observed.taken is not None:
+            return _build_saved_outcome(observed.taken)
         if job.spec.snapshot != OWN_SNAPSHOT and _majority_has_volumes(job):
             return Done(message=say("not needed: most members have their volumes"))
         try:
-            outcome = super().evaluate(job, seen)
+            outcome = super().evaluate(job, observed)
         except BackendError as error:  # a login needs a quorum
             _skip(job, error.text)
         else:
@@ -65,12 +65,12 @@ class SaveRunningData(TakeSnapshot):
                 if outcome.code in _FOLDER_ERRORS:
                     return outcome
                 _skip(job, outcome.why)
-        why = _get_skip_reason(job)
-        return Done(message=say("skipped: {why}", why=why)) if why else None
+        reason = _get_skip_reason(job)
+        return Done(message=say("skipped: {why}", why=reason)) if reason else None
 
-    def apply(self, job: Job, seen: SnapshotState) -> None:
+    def apply(self, job: Job, observed: SnapshotState) -> None:
         try:
-            super().apply(with_old_members(job), seen)
+            super().apply(with_old_members(job), observed)
         except Unavailable as error:
             if job.stop() or job.waited < RETRY_SECONDS:
                 raise
@@ -89,13 +89,13 @@ class _SaveVolumes(StepHandler):
             _with_step_tag(job).operation, job.spec.name
         )
 
-    def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
-        if seen is not None:
-            return _build_saved_outcome(seen)
-        if why := _get_skip_reason(job):
+    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        if observed is not None:
+            return _build_saved_outcome(observed)
+        if reason := _get_skip_reason(job):
             text = say(
                 "No snapshot was taken: {why} The old volumes stay for {days} days.",
-                why=why,
+                why=reason,
                 days=PRE_RESTORE_DATA_DAYS,
             )
             return Done(message=text)
@@ -109,18 +109,22 @@ class SaveOfflineSnapshot(_SaveVolumes):
     be taken, because it leaves the old volumes untouched.
     """
 
-    def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
+    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
         other = _find_fallback_snapshot(job)
-        has_tried = seen is not None or _SKIPPED in job.scratch
-        if other and has_tried and (seen is None or other.revision > seen.revision):
-            seen = other
-        if seen is not None and job.spec.snapshot == OWN_SNAPSHOT:
-            seen = _snapshot_ahead_of(job, seen) or seen
-        if seen is not None and _lowers_revision(job, seen):
-            return _revision_too_low(seen)
-        return super().evaluate(job, seen)
+        has_tried = observed is not None or _SKIPPED in job.scratch
+        if (
+            other
+            and has_tried
+            and (observed is None or other.revision > observed.revision)
+        ):
+            observed = other
+        if observed is not None and job.spec.snapshot == OWN_SNAPSHOT:
+            observed = _snapshot_ahead_of(job, observed) or observed
+        if observed is not None and _lowers_revision(job, observed):
+            return _revision_too_low(observed)
+        return super().evaluate(job, observed)
 
-    def apply(self, job: Job, seen: Manifest | None) -> None:
+    def apply(self, job: Job, observed: Manifest | None) -> None:
         old = with_old_members(job)
         members = [member for member in old.spec.voters if _stop(job, member)]
         if len(members) < len(old.spec.voters):
@@ -148,16 +152,16 @@ class SaveOfflineSnapshot(_SaveVolumes):
 class SavePreviousData(_SaveVolumes):
     """Take a snapshot of the volumes that the previous restore kept without one."""
 
-    def apply(self, job: Job, seen: Manifest | None) -> None:
+    def apply(self, job: Job, observed: Manifest | None) -> None:
         stored = Cluster.objects.get(name=job.spec.name).earlier
         if not stored:
             text = say("{name} was not restored.", name=job.spec.name)
             raise BackendError(text, code="nothing_to_undo")
         spec = ClusterSpec.from_json(stored["spec"])
-        earlier = replace(_with_step_tag(job), spec=spec, images={})
+        previous = replace(_with_step_tag(job), spec=spec, images={})
         members = [member for member in spec.voters if _is_reachable(job, member)]
         try:
-            save_most_advanced(earlier, members, SnapshotReason.BEFORE_RESTORE)
+            save_most_advanced(previous, members, SnapshotReason.BEFORE_RESTORE)
         except BackendError as error:
             if isinstance(error, Unavailable) or job.spec.snapshot == PRE_RESTORE_DATA:
                 raise
@@ -180,7 +184,9 @@ def _find_fallback_snapshot(job: Job) -> Manifest | None:
             for row in rows
             if row.manifest["cluster_id"] == cluster.etcd_id
         ]
-    return max(filter(None, found), key=lambda taken: taken.revision, default=None)
+    return max(
+        filter(None, found), key=lambda manifest: manifest.revision, default=None
+    )
 
 
 def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
@@ -198,11 +204,11 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
         ).revision,
     )
     for row in rows.order_by("-taken_at", "-revision"):
-        taken = job.backends.catalog.folder.manifest(row.key)
-        if taken is None or taken.cluster_id != saved.cluster_id:
+        manifest = job.backends.catalog.folder.manifest(row.key)
+        if manifest is None or manifest.cluster_id != saved.cluster_id:
             continue
-        if taken.is_consistent and (taken.is_verified or not taken.proof):
-            return taken
+        if manifest.is_consistent and (manifest.is_verified or not manifest.proof):
+            return manifest
     return None
 
 
@@ -268,26 +274,30 @@ def _stop(job: Job, member: MemberSpec) -> bool:
     if not _is_reachable(job, member):
         return False
     driver = job.backends.drivers[member.host]
-    seen = driver.find_instance(job.spec.instance(member))
-    if seen is not None and job.owns(seen) and seen.state != RunState.EXITED:
-        driver.stop_instance(seen.id)
+    observed = driver.find_instance(job.spec.instance(member))
+    if (
+        observed is not None
+        and job.owns(observed)
+        and observed.state != RunState.EXITED
+    ):
+        driver.stop_instance(observed.id)
     return True
 
 
-def _skip(job: Job, why: Text) -> None:
-    job.scratch[_SKIPPED] = json.dumps(why.as_json())
+def _skip(job: Job, reason: Text) -> None:
+    job.scratch[_SKIPPED] = json.dumps(reason.as_json())
 
 
 def _get_skip_reason(job: Job) -> Text:
     return Text.from_json(json.loads(job.scratch.get(_SKIPPED, "null")))
 
 
-def _build_saved_outcome(taken: Manifest) -> Done:
+def _build_saved_outcome(manifest: Manifest) -> Done:
     """The result repeats what the recovery report needs, since snapshots expire."""
     result = {
-        "key": taken.key,
-        "member": taken.member,
-        "revision": taken.revision,
-        "keys": taken.keys,
+        "key": manifest.key,
+        "member": manifest.member,
+        "revision": manifest.revision,
+        "keys": manifest.keys,
     }
-    return Done(message=describe_snapshot(taken), result=result)
+    return Done(message=describe_snapshot(manifest), result=result)

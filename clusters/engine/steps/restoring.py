@@ -42,8 +42,8 @@ class PrepareRestore(StepHandler):
     def observe(self, job: Job) -> bool:
         return job.spec.snapshot in TAKEN_BY or get_source_snapshot(job) is not None
 
-    def evaluate(self, job: Job, seen: object) -> Outcome | None:
-        if not seen:
+    def evaluate(self, job: Job, observed: object) -> Outcome | None:
+        if not observed:
             return _await_download(job)
         if CANNOT_RAISE in job.scratch:
             text = say(
@@ -57,7 +57,7 @@ class PrepareRestore(StepHandler):
         text = say("highest revision so far: {revision}", revision=highest)
         return Done(message=text, result={HIGHEST_REVISION_KEY: highest})
 
-    def apply(self, job: Job, seen: object) -> None:
+    def apply(self, job: Job, observed: object) -> None:
         try:
             for host in job.spec.hosts:
                 ensure_etcdutl(job, host)
@@ -92,36 +92,36 @@ class RestoreData(StepHandler):
     """
 
     def observe(self, job: Job) -> RestoreTarget:
-        seen = job.driver.find_volume(job.volume)
+        observed = job.driver.find_volume(job.volume)
         return RestoreTarget(
-            volume=seen,
-            is_complete=seen is not None
-            and not _is_leftover(job, seen)
-            and (bool(seen.holds_data) or _RESTORED in job.scratch),
+            volume=observed,
+            is_complete=observed is not None
+            and not _is_leftover(job, observed)
+            and (bool(observed.holds_data) or _RESTORED in job.scratch),
             snapshot=get_source_snapshot(job),
         )
 
-    def evaluate(self, job: Job, seen: RestoreTarget) -> Outcome | None:
-        if seen.volume is not None and not job.owns(seen.volume):
-            return name_conflict_failure(VOLUME, seen.volume)
-        if seen.is_complete:
+    def evaluate(self, job: Job, observed: RestoreTarget) -> Outcome | None:
+        if observed.volume is not None and not job.owns(observed.volume):
+            return name_conflict_failure(VOLUME, observed.volume)
+        if observed.is_complete:
             return Done(message=say("volume {name}", name=job.volume))
-        return _await_download(job) if seen.snapshot is None else None
+        return _await_download(job) if observed.snapshot is None else None
 
-    def apply(self, job: Job, seen: RestoreTarget) -> None:
-        if seen.snapshot is None:
+    def apply(self, job: Job, observed: RestoreTarget) -> None:
+        if observed.snapshot is None:
             return
-        if seen.volume is not None and _is_leftover(job, seen.volume):
+        if observed.volume is not None and _is_leftover(job, observed.volume):
             job.driver.remove_volume(job.volume)
         prepared = get_step_result(job, StepKind.PREPARE_RESTORE)
         if CANNOT_RAISE in prepared:
             job = replace(job, spec=replace(job.spec, raises_revision=False))
         bump = revision_bump(
-            seen.snapshot.revision, prepared.get(HIGHEST_REVISION_KEY, 0)
+            observed.snapshot.revision, prepared.get(HIGHEST_REVISION_KEY, 0)
         )
         flags = restore_flags(job.spec, job.member, bump)
-        asked = _build_restore_request(job, seen.snapshot, job.volume, flags)
-        job.driver.restore_volume(asked, job.progress, job.stop)
+        request = _build_restore_request(job, observed.snapshot, job.volume, flags)
+        job.driver.restore_volume(request, job.progress, job.stop)
         job.scratch[_RESTORED] = job.volume
 
 
@@ -131,38 +131,38 @@ class VerifySnapshot(StepHandler):
     def observe(self, job: Job) -> Manifest | None:
         return job.backends.catalog.folder.manifest(job.spec.snapshot)
 
-    def evaluate(self, job: Job, seen: Manifest | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        if observed is None:
             return _await_download(job)
-        is_tried = seen.proof.get("operation") == job.operation
-        return verification_outcome(seen) if is_tried else None
+        is_tested = observed.proof.get("operation") == job.operation
+        return verification_outcome(observed) if is_tested else None
 
-    def apply(self, job: Job, seen: Manifest | None) -> None:
-        if seen is None:
+    def apply(self, job: Job, observed: Manifest | None) -> None:
+        if observed is None:
             return
         if not job.spec.capabilities.images:
             ensure_image(job, job.step.host, job.spec.version)
         began = time.monotonic()
-        asked = _build_restore_request(
-            job, seen, f"{job.spec.name}-trial", STANDALONE_FLAGS
+        request = _build_restore_request(
+            job, observed, f"{job.spec.name}-trial", STANDALONE_FLAGS
         )
-        told = job.driver.try_snapshot(asked, seen.revision, job.stop)
-        proof = build_verification(
-            seen,
-            asdict(told),
+        result = job.driver.try_snapshot(request, observed.revision, job.stop)
+        verification = build_verification(
+            observed,
+            asdict(result),
             at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
             seconds=round(time.monotonic() - began),
             version=job.spec.version,
             operation=job.operation,
         )
         job.guard()
-        job.backends.catalog.record_verification(seen.key, proof)
+        job.backends.catalog.record_verification(observed.key, verification)
 
 
 class CommitRestore(StepHandler):
     """The definition follows the members, which serve other data by now."""
 
-    def evaluate(self, job: Job, seen: None) -> Outcome | None:
+    def evaluate(self, job: Job, observed: None) -> Outcome | None:
         result = build_commit_result(job.operation, job.spec)
         return Done(message=say("the members use the restored volumes"), result=result)
 
@@ -174,12 +174,12 @@ def _is_leftover(job: Job, volume: ObservedObject) -> bool:
 
 
 def _build_restore_request(
-    job: Job, taken: Manifest, volume: str, flags: tuple[str, ...]
+    job: Job, manifest: Manifest, volume: str, flags: tuple[str, ...]
 ) -> VolumeRestoreSpec:
     return VolumeRestoreSpec(
         volume=volume,
         labels=job.labels,
-        snapshot=job.backends.catalog.folder.data(taken.key),
+        snapshot=job.backends.catalog.folder.data(manifest.key),
         version=job.spec.version,
         flags=flags,
         image=ensure_etcdutl(job, job.step.host),
@@ -189,8 +189,8 @@ def _build_restore_request(
 
 def _await_download(job: Job) -> Outcome:
     """It may be at another place: whoever copies brings it."""
-    why = job.backends.catalog.request_download(job.spec.snapshot)
-    return NotYet(why=why, retry_in=1) if why else _snapshot_missing_failure()
+    reason = job.backends.catalog.request_download(job.spec.snapshot)
+    return NotYet(why=reason, retry_in=1) if reason else _snapshot_missing_failure()
 
 
 def _snapshot_missing_failure() -> Failed:

@@ -58,48 +58,53 @@ class TakeSnapshot(StepHandler):
     """The data of one member is in the panel's folder, checked and described."""
 
     def observe(self, job: Job) -> SnapshotState:
-        shelf = job.backends.catalog
-        if taken := shelf.find_by_operation(job.operation, job.spec.name):
-            return SnapshotState(taken=taken)
+        catalog = job.backends.catalog
+        if manifest := catalog.find_by_operation(job.operation, job.spec.name):
+            return SnapshotState(taken=manifest)
         answers = probe_with_retry(job, lambda report: report.reachable)
         reports = exclude_foreign_reports(job.spec, answers)
         return SnapshotState(
             taken=None,
             reports=reports,
             source=choose_snapshot_source(job.spec, reports, _get_failed_sources(job)),
-            free=shelf.folder.free(),
-            capacity=shelf.available_bytes(job.spec.name, _reason(job)),
+            free=catalog.folder.free(),
+            capacity=catalog.available_bytes(job.spec.name, _reason(job)),
         )
 
-    def evaluate(self, job: Job, seen: SnapshotState) -> Outcome | None:
-        if seen.taken is not None:
+    def evaluate(self, job: Job, observed: SnapshotState) -> Outcome | None:
+        if observed.taken is not None:
             return Done(
-                message=describe_snapshot(seen.taken), result={"key": seen.taken.key}
+                message=describe_snapshot(observed.taken),
+                result={"key": observed.taken.key},
             )
-        if seen.source is None:
+        if observed.source is None:
             return Failed(
                 code="no_member",
                 why=say("No member of {name} answers.", name=job.spec.name),
                 advice=say("Start a member first, then try again."),
             )
-        said = seen.reports[seen.source.name]
-        if refusal := get_auth_error(job.spec, said):
-            if refusal.code == UNANSWERED:
-                raise refusal
-            return Failed(code=refusal.code, why=refusal.text, advice=refusal.advice)
-        if seen.capacity < said.db_size and _reason(job) not in _UNCAPPED:
-            return _cap_reached_failure(said.db_size, max(seen.capacity, 0))
-        needed = said.db_size + DISK_NEEDED
-        return _disk_full_failure(needed, seen.free) if seen.free < needed else None
+        report = observed.reports[observed.source.name]
+        if error := get_auth_error(job.spec, report):
+            if error.code == UNANSWERED:
+                raise error
+            return Failed(code=error.code, why=error.text, advice=error.advice)
+        if observed.capacity < report.db_size and _reason(job) not in _UNCAPPED:
+            return _cap_reached_failure(report.db_size, max(observed.capacity, 0))
+        needed = report.db_size + DISK_NEEDED
+        return (
+            _disk_full_failure(needed, observed.free)
+            if observed.free < needed
+            else None
+        )
 
-    def apply(self, job: Job, seen: SnapshotState) -> None:
-        if seen.source is None:
+    def apply(self, job: Job, observed: SnapshotState) -> None:
+        if observed.source is None:
             return
         try:
-            _stream_snapshot(job, seen, seen.source)
+            _stream_snapshot(job, observed, observed.source)
         except Unavailable:
             job.scratch[_FAILED] = " ".join(
-                {*_get_failed_sources(job), seen.source.name}
+                {*_get_failed_sources(job), observed.source.name}
             )
             raise
 
@@ -121,26 +126,26 @@ def _get_failed_sources(job: Job) -> tuple[str, ...]:
 
 
 def _build_manifest(
-    job: Job, seen: SnapshotState, source: MemberSpec, calls: Snapshots
+    job: Job, observed: SnapshotState, source: MemberSpec, client: Snapshots
 ) -> Manifest:
     """All that is known before the copy begins: it holds this revision or a later."""
-    spec, said = job.spec, seen.reports[source.name]
+    spec, report = job.spec, observed.reports[source.name]
     return Manifest(
         cluster=spec.name,
         cluster_uuid=job.backends.catalog.cluster_uuid(spec.name),
-        cluster_id=as_hex(said.cluster_id),
+        cluster_id=as_hex(report.cluster_id),
         taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-        revision=said.revision,
+        revision=report.revision,
         compact_revision=0,  # the members tell it with their hashes
         hash_kv=0,
-        keys=calls.keys(said.revision),
+        keys=client.keys(report.revision),
         members={},
-        has_quorum=said.serves,
+        has_quorum=report.serves,
         member=source.name,
-        member_id=as_hex(said.member_id),
-        raft_term=said.raft_term,
-        etcd_version=said.version,
-        authentication=said.wants_login,
+        member_id=as_hex(report.member_id),
+        raft_term=report.raft_term,
+        etcd_version=report.version,
+        authentication=report.wants_login,
         # `spec` is the target of the operation; the stored definition is what runs.
         create=build_create_body(Cluster.objects.get(name=spec.name).to_spec()),
         ports=[[member.client_port, member.peer_port] for member in spec.voters],
@@ -149,55 +154,55 @@ def _build_manifest(
     )
 
 
-def _stream_snapshot(job: Job, seen: SnapshotState, source: MemberSpec) -> None:
+def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> None:
     """Write down what the member sends, and what all members hold at that time."""
-    calls = job.etcd.snapshots(source.name)
-    described = _build_manifest(job, seen, source, calls)
-    there = [m.name for m in job.spec.voters if seen.reports[m.name].reachable]
-    total = seen.reports[source.name].db_size
+    client = job.etcd.snapshots(source.name)
+    initial = _build_manifest(job, observed, source, client)
+    reachable = [m.name for m in job.spec.voters if observed.reports[m.name].reachable]
+    total = observed.reports[source.name].db_size
     with (
-        ThreadPoolExecutor(max_workers=1) as beside,
-        closing(calls.copy(job.stop)) as pieces,
+        ThreadPoolExecutor(max_workers=1) as executor,
+        closing(client.copy(job.stop)) as chunks,
     ):
         # A member that reckons its hash does not begin with a copy before it has it.
-        first = next(pieces, b"")
-        told = beside.submit(
-            fetch_hashes, job.spec, job.backends, there, described.revision
+        first = next(chunks, b"")
+        hashes_future = executor.submit(
+            fetch_hashes, job.spec, job.backends, reachable, initial.revision
         )
         job.backends.catalog.save(
-            described,
-            _report_progress(job, chain([first], pieces), total),
+            initial,
+            _report_progress(job, chain([first], chunks), total),
             job.guard,
-            lambda taken: _with_hashes(job, taken, told.result()),
+            lambda manifest: _with_hashes(job, manifest, hashes_future.result()),
         )
 
 
 def _with_hashes(
-    job: Job, taken: Manifest, told: Mapping[str, KeyspaceHash]
+    job: Job, manifest: Manifest, by_member: Mapping[str, KeyspaceHash]
 ) -> Manifest:
-    own = told.get(taken.member)
-    if own is None:
-        text = say("{name} stopped responding.", name=taken.member)
+    source_hash = by_member.get(manifest.member)
+    if source_hash is None:
+        text = say("{name} stopped responding.", name=manifest.member)
         raise Unavailable(text, code="member_down")
     return replace(
-        taken,
-        compact_revision=max(own.compact_revision, 0),
-        hash_kv=own.hash_kv,
-        members=compare_hashes(job.spec.voters, told, taken.member),
+        manifest,
+        compact_revision=max(source_hash.compact_revision, 0),
+        hash_kv=source_hash.hash_kv,
+        members=compare_hashes(job.spec.voters, by_member, manifest.member),
     )
 
 
-def _report_progress(job: Job, pieces: Iterator[bytes], total: int) -> Iterator[bytes]:
+def _report_progress(job: Job, chunks: Iterator[bytes], total: int) -> Iterator[bytes]:
     current = 0
-    for piece in pieces:
-        current += len(piece)
-        yield piece
+    for chunk in chunks:
+        current += len(chunk)
+        yield chunk
         job.progress(
             {"current": current, "total": max(total, current), "unit": "bytes"}
         )
 
 
-def _cap_reached_failure(needed: int, room: int) -> Failed:
+def _cap_reached_failure(needed: int, capacity: int) -> Failed:
     return Failed(
         code="snapshots_full",
         why=say(
@@ -205,8 +210,8 @@ def _cap_reached_failure(needed: int, room: int) -> Failed:
             "kept leave only {room} {room_unit} under the disk cap.",
             needed=format_in_unit(needed, needed),
             needed_unit=get_unit_name(needed),
-            room=format_in_unit(room, room),
-            room_unit=get_unit_name(room),
+            room=format_in_unit(capacity, capacity),
+            room_unit=get_unit_name(capacity),
         ),
         advice=say("Delete snapshots, or raise ETCDPANEL_SNAPSHOTS_GB."),
     )

@@ -41,18 +41,18 @@ class Compact(StepHandler):
             revision=max(reports[member.name].revision for member in serving),
         )
 
-    def evaluate(self, job: Job, seen: CompactionTarget | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: CompactionTarget | None) -> Outcome | None:
+        if observed is None:
             return _no_quorum_failure(job)
         if dropped := job.scratch.get("compacted"):
             text = say("compacted to revision {revision}", revision=dropped)
             return Done(message=text, result={"revision": int(dropped)})
         return None
 
-    def apply(self, job: Job, seen: CompactionTarget | None) -> None:
-        if seen is not None:
-            seen.calls.compact(seen.revision)
-            job.scratch["compacted"] = str(seen.revision)
+    def apply(self, job: Job, observed: CompactionTarget | None) -> None:
+        if observed is not None:
+            observed.calls.compact(observed.revision)
+            job.scratch["compacted"] = str(observed.revision)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -77,16 +77,16 @@ class Defragment(StepHandler):
             free = None
         return DatabaseState(report=report, disk_free=free)
 
-    def evaluate(self, job: Job, seen: DatabaseState) -> Outcome | None:
-        if not seen.report.reachable:
+    def evaluate(self, job: Job, observed: DatabaseState) -> Outcome | None:
+        if not observed.report.reachable:
             return Failed(
                 code="member_down",
                 why=say("{name} does not answer.", name=job.member.name),
                 advice=say("Start it first, then try again."),
             )
         if "size_before" not in job.scratch:
-            return _check_disk_space(job, seen)
-        before, size = int(job.scratch["size_before"]), seen.report.db_size
+            return _check_disk_space(job, observed)
+        before, size = int(job.scratch["size_before"]), observed.report.db_size
         sizes = {"size": format_in_unit(size, before), "unit": get_unit_name(before)}
         if size >= before:
             return Done(message=say("database size: {size} {unit}", **sizes))
@@ -97,35 +97,35 @@ class Defragment(StepHandler):
         )
         return Done(message=text)
 
-    def apply(self, job: Job, seen: DatabaseState) -> None:
+    def apply(self, job: Job, observed: DatabaseState) -> None:
         try:
             job.etcd.maintenance(job.member.name).defragment()
         except BackendError as error:
             if "no space left on device" in str(error):
                 raise _disk_full_error(job) from error
             raise
-        job.scratch["size_before"] = str(seen.report.db_size)
+        job.scratch["size_before"] = str(observed.report.db_size)
 
 
-def _check_disk_space(job: Job, seen: DatabaseState) -> Outcome | None:
-    needed = int(seen.report.db_size_in_use * _DISK_FACTOR)
-    if seen.disk_free is None or seen.disk_free >= needed:
+def _check_disk_space(job: Job, observed: DatabaseState) -> Outcome | None:
+    needed = int(observed.report.db_size_in_use * _DISK_FACTOR)
+    if observed.disk_free is None or observed.disk_free >= needed:
         return None
-    why = say(
+    reason = say(
         "Defragmenting {name} needs {needed} {unit} of disk space for a copy of its "
         "database, but only {free} {unit} are free.",
         name=job.member.name,
         needed=format_in_unit(needed, needed),
-        free=format_in_unit(seen.disk_free, needed),
+        free=format_in_unit(observed.disk_free, needed),
         unit=get_unit_name(needed),
     )
     if job.waited < SETTLE_SECONDS:
-        return NotYet(why=why, retry_in=0.2)
+        return NotYet(why=reason, retry_in=0.2)
     advice = say(
         "Free disk space on {host} or delete keys, then try again.",
         host=job.member.host,
     )
-    return Failed(code="disk_full", why=why, advice=advice)
+    return Failed(code="disk_full", why=reason, advice=advice)
 
 
 def _disk_full_error(job: Job) -> BackendError:

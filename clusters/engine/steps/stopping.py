@@ -33,21 +33,26 @@ class StopMember(StepHandler):
         awaited = tuple(_find_awaited_members(job)) if runs else ()
         return StopState(instance=instance, awaited=awaited)
 
-    def evaluate(self, job: Job, seen: StopState) -> Outcome | None:
-        if (gone := missing_instance_failure(job, seen.instance)) is not None:
-            return gone
-        there = seen.instance
-        if there is not None and there.state in {RunState.EXITED, RunState.CREATED}:
+    def evaluate(self, job: Job, observed: StopState) -> Outcome | None:
+        if (failure := missing_instance_failure(job, observed.instance)) is not None:
+            return failure
+        instance = observed.instance
+        if instance is not None and instance.state in {
+            RunState.EXITED,
+            RunState.CREATED,
+        }:
             return Done(message=say("{name} is stopped", name=job.member.name))
-        if seen.awaited:
-            names = ", ".join(seen.awaited)
-            why = say("{names} must be serving before this member stops", names=names)
-            return NotYet(why=why, retry_in=POLL_SECONDS)
+        if observed.awaited:
+            names = ", ".join(observed.awaited)
+            reason = say(
+                "{names} must be serving before this member stops", names=names
+            )
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
         return None
 
-    def apply(self, job: Job, seen: StopState) -> None:
-        if seen.instance is not None and job.owns(seen.instance):
-            job.driver.stop_instance(seen.instance.id)
+    def apply(self, job: Job, observed: StopState) -> None:
+        if observed.instance is not None and job.owns(observed.instance):
+            job.driver.stop_instance(observed.instance.id)
 
 
 def _find_awaited_members(job: Job) -> Iterator[str]:

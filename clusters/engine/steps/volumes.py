@@ -22,14 +22,14 @@ class CreateVolume(StepHandler):
     def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(job.volume)
 
-    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
+        if observed is None:
             return None
-        if not job.owns(seen):
-            return name_conflict_failure(VOLUME, seen)
-        return Done(message=say("volume {name}", name=seen.name))
+        if not job.owns(observed):
+            return name_conflict_failure(VOLUME, observed)
+        return Done(message=say("volume {name}", name=observed.name))
 
-    def apply(self, job: Job, seen: ObservedObject | None) -> None:
+    def apply(self, job: Job, observed: ObservedObject | None) -> None:
         job.driver.create_volume(job.volume, job.labels)
 
 
@@ -42,19 +42,19 @@ class RemoveVolume(StepHandler):
     def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(self.name(job))
 
-    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
-        if seen is None:
+    def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
+        if observed is None:
             return Done(message=say("its data is gone"))
-        if not job.owns(seen):
+        if not job.owns(observed):
             return Done(
                 message=say(
                     "the volume {name} does not belong to this cluster: not removed",
-                    name=seen.name,
+                    name=observed.name,
                 )
             )
         return None
 
-    def apply(self, job: Job, seen: ObservedObject | None) -> None:
+    def apply(self, job: Job, observed: ObservedObject | None) -> None:
         job.driver.remove_volume(self.name(job))
 
 
@@ -77,21 +77,23 @@ class RemoveOldData(RemoveVolume):
             job.scratch[_UNREACHABLE] = job.step.host
             return None
 
-    def evaluate(self, job: Job, seen: ObservedObject | None) -> Outcome | None:
+    def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
         if _UNREACHABLE in job.scratch:
             text = say(
                 "{host} is unreachable: the data is left there", host=job.step.host
             )
             return Done(message=text)
-        return super().evaluate(job, seen)
+        return super().evaluate(job, observed)
 
-    def apply(self, job: Job, seen: ObservedObject | None) -> None:
+    def apply(self, job: Job, observed: ObservedObject | None) -> None:
         old = next(d for d in job.spec.old_data if d.volume == job.step.target)
         if all(member.name != old.member for member in job.spec.on(old.host)):
-            left = job.driver.find_instance(instance_name(job.spec.name, old.member))
-            if left is not None and job.owns(left):
-                job.driver.remove_instance(left.id)
-        super().apply(job, seen)
+            leftover = job.driver.find_instance(
+                instance_name(job.spec.name, old.member)
+            )
+            if leftover is not None and job.owns(leftover):
+                job.driver.remove_instance(leftover.id)
+        super().apply(job, observed)
         if not job.spec.on(old.host):
             _remove_network(job)
 
@@ -106,12 +108,16 @@ def _remove_network(job: Job) -> None:
         return
     name = spec.network_name
     with suppress(BackendError):
-        seen = job.networks.find_network(name)
-        if seen is None or not job.owns(seen) or seen.id in _networks_in_use(job):
+        observed = job.networks.find_network(name)
+        if (
+            observed is None
+            or not job.owns(observed)
+            or observed.id in _networks_in_use(job)
+        ):
             return
         if job.networks.is_inside(name):
             job.networks.leave_network(name)
-        job.networks.remove_network(seen.id)
+        job.networks.remove_network(observed.id)
 
 
 def _networks_in_use(job: Job) -> set[str]:

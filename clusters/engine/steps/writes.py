@@ -51,40 +51,42 @@ class ClearAlarms(StepHandler):
         if member is None:
             text = say("No member of {name} is serving.", name=job.spec.name)
             raise Unavailable(text, code="no_quorum")
-        calls = job.etcd.maintenance(member.name)
+        client = job.etcd.maintenance(member.name)
         try:
-            alarms = calls.alarms()
+            alarms = client.alarms()
         except BackendError as error:
             if error.code not in _NOT_AUTHORIZED:
                 raise
-            return AlarmState(calls=calls, reports=reports, denied=error.text)
+            return AlarmState(calls=client, reports=reports, denied=error.text)
         match = Alarm(CORRUPT, 0) in alarms and _hashes_match(job, probed)
         obsolete = obsolete_alarms(job.spec, reports, alarms, hashes_match=match)
         return AlarmState(
-            calls=calls, reports=reports, alarms=alarms, obsolete=obsolete
+            calls=client, reports=reports, alarms=alarms, obsolete=obsolete
         )
 
-    def evaluate(self, job: Job, seen: AlarmState) -> Outcome | None:
-        if seen.obsolete:
+    def evaluate(self, job: Job, observed: AlarmState) -> Outcome | None:
+        if observed.obsolete:
             return None
-        return _find_write_blocker(job, seen) or Done(message=say("there is no alarm"))
+        return _find_write_blocker(job, observed) or Done(
+            message=say("there is no alarm")
+        )
 
-    def apply(self, job: Job, seen: AlarmState) -> None:
+    def apply(self, job: Job, observed: AlarmState) -> None:
         try:
-            for alarm in sorted(seen.obsolete):
-                seen.calls.disarm(alarm)
+            for alarm in sorted(observed.obsolete):
+                observed.calls.disarm(alarm)
         except BackendError as error:
             if error.code not in _NOT_AUTHORIZED:
                 raise
-            kinds = {alarm.kind for alarm in seen.obsolete}
+            kinds = {alarm.kind for alarm in observed.obsolete}
             raise _as_error(needs_credentials(job.spec, kinds, error.text)) from error
 
 
 class VerifyWrites(ClearAlarms):
     """No alarm is active, and the cluster has accepted a write."""
 
-    def evaluate(self, job: Job, seen: AlarmState) -> Outcome | None:
-        cleared = super().evaluate(job, seen)
+    def evaluate(self, job: Job, observed: AlarmState) -> Outcome | None:
+        cleared = super().evaluate(job, observed)
         if not isinstance(cleared, Done):
             return cleared
         if _WRITE not in job.scratch:
@@ -98,12 +100,12 @@ class VerifyWrites(ClearAlarms):
             )
         )
 
-    def apply(self, job: Job, seen: AlarmState) -> None:
-        if seen.obsolete:
-            super().apply(job, seen)
+    def apply(self, job: Job, observed: AlarmState) -> None:
+        if observed.obsolete:
+            super().apply(job, observed)
             return
         try:
-            seen.calls.test_write()
+            observed.calls.test_write()
         except Unavailable:
             raise
         except BackendError as error:
@@ -118,14 +120,16 @@ class VerifyWrites(ClearAlarms):
             job.scratch[_WRITE] = _ACCEPTED
 
 
-def _find_write_blocker(job: Job, seen: AlarmState) -> Failed | None:
+def _find_write_blocker(job: Job, observed: AlarmState) -> Failed | None:
     # /health names the kinds of active alarms without credentials.
-    kinds = {kind for report in seen.reports.values() for kind in report.alarms}
-    if seen.denied and kinds:
-        return needs_credentials(job.spec, kinds, seen.denied)
+    kinds = {kind for report in observed.reports.values() for kind in report.alarms}
+    if observed.denied and kinds:
+        return needs_credentials(job.spec, kinds, observed.denied)
     defragmented = any(key.startswith(StepKind.DEFRAGMENT) for key in job.step.needs)
-    alarms = seen.alarms - seen.obsolete
-    return write_blocker(job.spec, seen.reports, alarms, is_defragmented=defragmented)
+    alarms = observed.alarms - observed.obsolete
+    return write_blocker(
+        job.spec, observed.reports, alarms, is_defragmented=defragmented
+    )
 
 
 def _hashes_match(job: Job, reports: Reports) -> bool:

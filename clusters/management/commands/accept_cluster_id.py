@@ -28,12 +28,12 @@ class Command(PanelCommand):
             help=_("the ID you saw; refused if it has changed since"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
         accepted = actions.accept_cluster_id(
-            asker, given.name, cluster_id=given.cluster_id
+            actor, args.name, cluster_id=args.cluster_id
         )
-        if given.json:
+        if args.json:
             self.print_json(asdict(queries.cluster_page(accepted.name)))
         else:
             self.print_line(accepted.etcd_id)

@@ -39,47 +39,47 @@ class Command(PanelCommand):
         for name, row in DESTINATION_FIELDS.items():
             if name not in {*_FILE_FIELDS, "address"}:
                 add_argument(parser, row)
-        for flag, words in (
+        for flag, help_text in (
             ("--secret-key-file", _("file with the secret access key")),
             ("--ca-file", _("CA certificate (PEM)")),
             ("--passphrase-file", _("file with the passphrase that encrypts copies")),
         ):
-            parser.add_argument(flag, default="", metavar="FILE", help=words)
+            parser.add_argument(flag, default="", metavar="FILE", help=help_text)
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         plain = {
             n: row for n, row in DESTINATION_FIELDS.items() if n not in _FILE_FIELDS
         }
-        said = parse_fields(
-            given, {n: row for n, row in plain.items() if n != "address"}
+        values = parse_fields(
+            args, {n: row for n, row in plain.items() if n != "address"}
         )
-        said |= {"name": given.name, "address": given.address}
-        said |= {name: _read_file_option(given, name) for name in _FILE_FIELDS}
-        asker = Actor(user=None, via=Via.COMMAND)
-        place = wait_for_sync(
-            actions.add_destination(asker, build_destination_request(said)).name
+        values |= {"name": args.name, "address": args.address}
+        values |= {name: _read_file_option(args, name) for name in _FILE_FIELDS}
+        actor = Actor(user=None, via=Via.COMMAND)
+        destination = wait_for_sync(
+            actions.add_destination(actor, build_destination_request(values)).name
         )
-        if given.json:
-            self.print_json(asdict(place))
+        if args.json:
+            self.print_json(asdict(destination))
         else:
-            self.print_table(destination_table([place]))
-            for line in disk_warnings([place]):
+            self.print_table(destination_table([destination]))
+            for line in disk_warnings([destination]):
                 self.print_line(line)
-            if place.usable is None:
+            if destination.usable is None:
                 self.print_line(
                     _(
                         "No worker has checked the destination yet. Is the panel "
                         "running?"
                     )
                 )
-        if place.reason and not given.json:
-            self.print_error(f"{place.reason} {place.cure}".rstrip())
-        return ExitCode.DONE if place.usable is not False else ExitCode.FAILED
+        if destination.reason and not args.json:
+            self.print_error(f"{destination.reason} {destination.cure}".rstrip())
+        return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
 
 
-def _read_file_option(given: Namespace, name: str) -> str:
-    path = getattr(given, f"{name}_file")
+def _read_file_option(args: Namespace, name: str) -> str:
+    path = getattr(args, f"{name}_file")
     if not path:
         return ""
-    written = read_text_file(path, field=f"{name}-file".replace("_", "-"))
-    return written if name == "ca" else written.rstrip("\r\n")
+    content = read_text_file(path, field=f"{name}-file".replace("_", "-"))
+    return content if name == "ca" else content.rstrip("\r\n")

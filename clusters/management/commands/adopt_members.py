@@ -28,19 +28,19 @@ class Command(PanelCommand):
             help=_("from show-cluster; refused if the differences have changed since"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        shown = queries.cluster_page(given.name).outdated
+    def run(self, args: Namespace) -> ExitCode:
+        outdated = queries.cluster_page(args.name).outdated
         actions.adopt_members(
             Actor(user=None, via=Via.COMMAND),
-            given.name,
-            fingerprint=given.fingerprint or (shown.fingerprint if shown else ""),
+            args.name,
+            fingerprint=args.fingerprint or (outdated.fingerprint if outdated else ""),
         )
-        if given.json:
-            self.print_json(asdict(queries.cluster_page(given.name)))
+        if args.json:
+            self.print_json(asdict(queries.cluster_page(args.name)))
             return ExitCode.DONE
-        for line in shown.differences if shown else ():
+        for line in outdated.differences if outdated else ():
             self.print_line(line)
         self.print_line(
-            _("The configuration of %s now matches its members.") % given.name
+            _("The configuration of %s now matches its members.") % args.name
         )
         return ExitCode.DONE

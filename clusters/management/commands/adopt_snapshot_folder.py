@@ -17,9 +17,9 @@ class Command(PanelCommand):
     help = gettext_noop("Use this home's snapshot folder from now on.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         root = actions.adopt_snapshot_folder(Actor(user=None, via=Via.COMMAND))
-        if given.json:
+        if args.json:
             self.print_json({"folder": str(root)})
         else:
             self.print_line(_("%s is now the panel's snapshot folder.") % root)

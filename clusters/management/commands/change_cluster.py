@@ -42,25 +42,25 @@ class Command(PanelCommand):
             help=_("days between compaction and defragmentation runs, or `never`"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         changes: dict[str, Any] = {}
-        if given.repair:
-            changes["hands_off"] = given.repair == "off"
-        for name, wanted in (
-            ("replace_after", given.replace_after),
-            ("free_space_days", given.free_space),
+        if args.repair:
+            changes["hands_off"] = args.repair == "off"
+        for name, value in (
+            ("replace_after", args.replace_after),
+            ("free_space_days", args.free_space),
         ):
-            if wanted is not None:
-                changes[name] = None if wanted == NEVER else wanted
+            if value is not None:
+                changes[name] = None if value == NEVER else value
         if not changes:
             raise CommandError(
                 _("Specify a change: --repair, --replace-after or --free-space."),
                 returncode=ExitCode.BAD_INPUT,
             )
-        asker = Actor(user=None, via=Via.COMMAND)
-        actions.change_cluster(asker, given.name, changes)
-        page = queries.cluster_page(given.name)
-        if given.json:
+        actor = Actor(user=None, via=Via.COMMAND)
+        actions.change_cluster(actor, args.name, changes)
+        page = queries.cluster_page(args.name)
+        if args.json:
             self.print_json(asdict(page))
             return ExitCode.DONE
         is_paused = page.hands_off

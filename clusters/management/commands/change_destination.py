@@ -33,17 +33,17 @@ class Command(PanelCommand):
             help=_("file with the secret access key; - for standard input"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        secret = read_text_file(given.secret_key_file, field="secret-key-file").rstrip(
+    def run(self, args: Namespace) -> ExitCode:
+        secret = read_text_file(args.secret_key_file, field="secret-key-file").rstrip(
             "\r\n"
         )
-        asker = Actor(user=None, via=Via.COMMAND)
-        actions.change_key(asker, given.name, given.access_key, secret)
-        place = wait_for_sync(given.name)
-        if given.json:
-            self.print_json(asdict(place))
+        actor = Actor(user=None, via=Via.COMMAND)
+        actions.change_key(actor, args.name, args.access_key, secret)
+        destination = wait_for_sync(args.name)
+        if args.json:
+            self.print_json(asdict(destination))
         else:
-            self.print_table(destination_table([place]))
-        if place.reason and not given.json:
-            self.print_error(f"{place.reason} {place.cure}".rstrip())
-        return ExitCode.DONE if place.usable is not False else ExitCode.FAILED
+            self.print_table(destination_table([destination]))
+        if destination.reason and not args.json:
+            self.print_error(f"{destination.reason} {destination.cure}".rstrip())
+        return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED

@@ -32,10 +32,10 @@ class Command(PanelCommand):
             help=_("days until it expires (default and maximum: 365)"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        token = actions.create_token(given.user, given.name, days=given.days)
-        if given.json:
-            self.print_json({"token": token, "user": given.user, "name": given.name})
+    def run(self, args: Namespace) -> ExitCode:
+        token = actions.create_token(args.user, args.name, days=args.days)
+        if args.json:
+            self.print_json({"token": token, "user": args.user, "name": args.name})
         else:
             self.print_line(token)
         return ExitCode.DONE

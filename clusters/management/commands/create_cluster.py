@@ -43,16 +43,16 @@ class Command(ProvisioningCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        request = parse_cluster_request(given)
+    def run(self, args: Namespace) -> ExitCode:
+        request = parse_cluster_request(args)
         if not request.hosts:
             await_host_checks()
-        if given.dry_run:
-            return self.show_plan(given, queries.preview_cluster(request))
-        asker = Actor(user=None, via=Via.COMMAND)
+        if args.dry_run:
+            return self.show_plan(args, queries.preview_cluster(request))
+        actor = Actor(user=None, via=Via.COMMAND)
         operation = with_accepted_warnings(
             self,
-            given,
-            lambda codes: actions.create_cluster(asker, replace(request, accept=codes)),
+            args,
+            lambda codes: actions.create_cluster(actor, replace(request, accept=codes)),
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)

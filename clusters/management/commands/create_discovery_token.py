@@ -45,28 +45,28 @@ class Command(PanelCommand):
             help=_("host name that members use for a store bound to 0.0.0.0"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        _validate_host(given.reached_as)
-        made = actions.new_token(
+    def run(self, args: Namespace) -> ExitCode:
+        _validate_host(args.reached_as)
+        token = actions.new_token(
             Actor(user=None, via=Via.COMMAND),
-            size=given.size,
-            store=given.store,
-            reached_as=given.reached_as,
+            size=args.size,
+            store=args.store,
+            reached_as=args.reached_as,
         )
-        if given.json:
-            self.print_json(asdict(queries.token_row(made.pk)))
+        if args.json:
+            self.print_json(asdict(queries.token_row(token.pk)))
         else:
-            self.print_line(made.address)
+            self.print_line(token.address)
         return ExitCode.DONE
 
-    def report_error(self, given: Namespace, refusal: PanelError) -> ExitCode:
-        code = super().report_error(given, refusal)
-        return ExitCode.FAILED if refusal.code == "token_not_ready" else code
+    def report_error(self, args: Namespace, error: PanelError) -> ExitCode:
+        code = super().report_error(args, error)
+        return ExitCode.FAILED if error.code == "token_not_ready" else code
 
 
 def _validate_host(host: str) -> None:
     """Reject a host that would not give a URL that etcd can dial."""
-    wrong = url_problem(f"http://{host}") if host else None
-    if wrong is not None:
-        problem = Problem(field="reached-as", code="host_invalid", text=wrong)
+    message = url_problem(f"http://{host}") if host else None
+    if message is not None:
+        problem = Problem(field="reached-as", code="host_invalid", text=message)
         raise SpecError([problem])

@@ -48,22 +48,22 @@ class Command(OperationStartCommand):
         _add_external(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        request = _request(given)
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        request = _request(args)
         if not request.is_external:
             if not request.host:
                 await_host_checks()
             operation = with_accepted_warnings(
                 self,
-                given,
+                args,
                 lambda codes: actions.create_managed_store(
-                    asker, replace(request, accept=codes)
+                    actor, replace(request, accept=codes)
                 ),
             )
-            return self.report_operation(given, operation)
-        store = actions.add_external_store(asker, request)
-        if given.json:
+            return self.report_operation(args, operation)
+        store = actions.add_external_store(actor, request)
+        if args.json:
             self.print_json(asdict(queries.store_page(store.name)))
         else:
             self.print_line(_("Added %s; a worker checks it.") % store.name)
@@ -90,25 +90,25 @@ def _add_external(parser: CommandParser) -> None:
     group = parser.add_argument_group(_("an existing store"))
     for row in (*EXTERNAL_STORE_FIELDS.values(), ACCESS_FIELDS["user"]):
         add_argument(group, row)
-    for flag, shape, words in (
+    for flag, metavar, help_text in (
         ("--password-file", "FILE", _("file with the password; - for standard input")),
         ("--ca-file", "FILE", _("CA certificate (PEM)")),
         ("--cert-file", "FILE", _("client certificate (PEM)")),
         ("--key-file", "FILE", _("client key (PEM)")),
     ):
-        group.add_argument(flag, default="", metavar=shape, help=words)
+        group.add_argument(flag, default="", metavar=metavar, help=help_text)
     add_argument(group, ACCESS_FIELDS["skip_verify"])
 
 
-def _request(given: Namespace) -> StoreRequest:
-    return StoreRequest(**parse_fields(given, STORE_FIELDS), access=_access(given))
+def _request(args: Namespace) -> StoreRequest:
+    return StoreRequest(**parse_fields(args, STORE_FIELDS), access=_access(args))
 
 
-def _access(given: Namespace) -> StoreAccess:
+def _access(args: Namespace) -> StoreAccess:
     """Secrets come from files: who looks at the processes sees command lines."""
     texts = {}
     for name in _FILE_FIELDS:
-        path = getattr(given, f"{name}_file")
+        path = getattr(args, f"{name}_file")
         texts[name] = read_text_file(path, field=f"{name}-file") if path else ""
     texts["password"] = texts["password"].removesuffix("\n")
-    return StoreAccess(user=given.user, skip_verify=given.skip_verify, **texts)
+    return StoreAccess(user=args.user, skip_verify=args.skip_verify, **texts)

@@ -36,25 +36,25 @@ class Command(OperationStartCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        removal = queries.preview_removal(given.name)
+    def run(self, args: Namespace) -> ExitCode:
+        removal = queries.preview_removal(args.name)
         question = _("Type %s to delete all this: ")
         confirm = read_confirmation(
-            self, given, removal.name, question, _removal_lines(removal)
+            self, args, removal.name, question, _removal_lines(removal)
         )
         operation = actions.delete_cluster(
             Actor(user=None, via=Via.COMMAND),
-            given.name,
+            args.name,
             confirm=confirm,
             generation=removal.generation,
-            snapshot=given.snapshot,
+            snapshot=args.snapshot,
         )
         if operation.rules.rolls_back:  # its rollback removes the same things
             self.expected_states = (
                 OperationState.CANCELLED.value,
                 OperationState.SUCCEEDED.value,
             )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s was deleted.") % progress.cluster)

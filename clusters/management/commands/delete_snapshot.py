@@ -24,11 +24,11 @@ class Command(PanelCommand):
         parser.add_argument("snapshot", help=_("snapshot ID or ID prefix"))
         add_accept(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(given.snapshot, by_cluster=False)
-        row = actions.delete_snapshot(asker, found, accept=given.accept)
-        if given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        found = find_snapshot(args.snapshot, by_cluster=False)
+        row = actions.delete_snapshot(actor, found, accept=args.accept)
+        if args.json:
             self.print_json({"id": str(row.pk), "file": row.key})
         else:
             self.print_line(_("%s was deleted.") % row)

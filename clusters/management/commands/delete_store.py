@@ -31,29 +31,29 @@ class Command(OperationStartCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        store = queries.store_page(given.name)
-        known = {"name": store.name, "count": store.fresh_tokens}
-        unused = _("%(name)s has %(count)s unused tokens.") % known
+    def run(self, args: Namespace) -> ExitCode:
+        store = queries.store_page(args.name)
+        params = {"name": store.name, "count": store.fresh_tokens}
+        unused = _("%(name)s has %(count)s unused tokens.") % params
         confirm = read_confirmation(
-            self, given, store.name, _("Type %s to delete it: "), [unused]
+            self, args, store.name, _("Type %s to delete it: "), [unused]
         )
-        asker = Actor(user=None, via=Via.COMMAND)
-        operation = actions.delete_store(asker, store.name, confirm=confirm)
+        actor = Actor(user=None, via=Via.COMMAND)
+        operation = actions.delete_store(actor, store.name, confirm=confirm)
         if operation is None:
-            return self._report_removed(given, store)
+            return self._report_removed(args, store)
         if operation.rules.rolls_back:  # its rollback removes the same things
             self.expected_states = (
                 OperationState.CANCELLED.value,
                 OperationState.SUCCEEDED.value,
             )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s was deleted.") % progress.cluster)
 
-    def _report_removed(self, given: Namespace, store: StorePage) -> ExitCode:
-        if given.json:
+    def _report_removed(self, args: Namespace, store: StorePage) -> ExitCode:
+        if args.json:
             self.print_json(asdict(store))
         else:
             self.print_line(

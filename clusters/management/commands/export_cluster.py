@@ -29,14 +29,14 @@ class Command(PanelCommand):
             help=_("write the files into this folder"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        made = export_cluster(given.name, given.format)
-        paths = write_files(given.to, made.files) if given.to else []
-        if given.json:
-            self.print_json({"format": made.format, "files": dict(made.files)})
+    def run(self, args: Namespace) -> ExitCode:
+        exported = export_cluster(args.name, args.format)
+        paths = write_files(args.to, exported.files) if args.to else []
+        if args.json:
+            self.print_json({"format": exported.format, "files": dict(exported.files)})
         elif paths:
             for path in paths:
                 self.print_line(str(path))
         else:
-            self.stdout.write(made.text, ending="")
+            self.stdout.write(exported.text, ending="")
         return ExitCode.DONE

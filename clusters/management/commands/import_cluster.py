@@ -36,7 +36,7 @@ class Command(ProvisioningCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("file", help=_("a Compose file; - for standard input"))
         parser.add_argument("--name", required=True, help=_("name of the new cluster"))
-        for flag, otherwise, shape, words in (
+        for flag, default, metavar, help_text in (
             (
                 "--version",
                 "",
@@ -62,8 +62,8 @@ class Command(ProvisioningCommand):
                 _("file with variables; default: the .env next to the Compose file"),
             ),
         ):
-            parser.add_argument(flag, default=otherwise, metavar=shape, help=words)
-        for flag, shape, words in (
+            parser.add_argument(flag, default=default, metavar=metavar, help=help_text)
+        for flag, metavar, help_text in (
             (
                 "--host",
                 "NAME",
@@ -75,7 +75,7 @@ class Command(ProvisioningCommand):
             ("--accept", "CODE", _("accept a warning by its code (repeatable)")),
         ):
             parser.add_argument(
-                flag, metavar=shape, action="append", default=[], help=words
+                flag, metavar=metavar, action="append", default=[], help=help_text
             )
         parser.add_argument(
             "--dry-run",
@@ -84,39 +84,39 @@ class Command(ProvisioningCommand):
         )
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        env_file = given.env_file or find_sibling(given.file, ".env")
-        if env_file and not given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        env_file = args.env_file or find_sibling(args.file, ".env")
+        if env_file and not args.json:
             self.print_line(_("Reading variables from %s.") % env_file)
-        if not given.host:
+        if not args.host:
             await_host_checks()
         view = read_import(
-            _read_text(given.file, "file"),
-            name=given.name,
-            version=given.version,
-            hosts=tuple(given.host),
-            service=given.service,
-            discovery=given.discovery,
+            _read_text(args.file, "file"),
+            name=args.name,
+            version=args.version,
+            hosts=tuple(args.host),
+            service=args.service,
+            discovery=args.discovery,
             env_file=_read_text(env_file, "env-file") if env_file else "",
         )
-        if given.dry_run:
-            return self._dry_run(given, view)
-        self._print_report(given, view)
-        asker = Actor(user=None, via=Via.COMMAND)
+        if args.dry_run:
+            return self._dry_run(args, view)
+        self._print_report(args, view)
+        actor = Actor(user=None, via=Via.COMMAND)
         operation = with_accepted_warnings(
             self,
-            given,
-            lambda codes: actions.import_cluster(asker, view, accept=codes),
+            args,
+            lambda codes: actions.import_cluster(actor, view, accept=codes),
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
-    def _dry_run(self, given: Namespace, view: ImportView) -> ExitCode:
-        self._print_report(given, view)
+    def _dry_run(self, args: Namespace, view: ImportView) -> ExitCode:
+        self._print_report(args, view)
         if view.problems or view.request is None:
             raise SpecError(view.problems)
-        accept = (*view.request.accept, *given.accept)
+        accept = (*view.request.accept, *args.accept)
         preview = queries.preview_cluster(replace(view.request, accept=accept))
-        if given.json:
+        if args.json:
             request = replace(
                 view.request, hosts=view.request.hosts or preview.spec.hosts
             )
@@ -124,13 +124,13 @@ class Command(ProvisioningCommand):
             del understood["problems"], understood["needed"]
             self.print_json({**understood, "plan": plan_json(preview)})
             return ExitCode.DONE
-        return self.show_plan(given, preview)
+        return self.show_plan(args, preview)
 
-    def _print_report(self, given: Namespace, view: ImportView) -> None:
-        if given.json:
+    def _print_report(self, args: Namespace, view: ImportView) -> None:
+        if args.json:
             return
         for heading, lines in (
-            (_("Understood:"), view.understood if given.dry_run else ()),
+            (_("Understood:"), view.understood if args.dry_run else ()),
             (_("Changed:"), view.changed),
             (_("Not understood:"), view.not_understood),
         ):
@@ -144,7 +144,7 @@ class Command(ProvisioningCommand):
 
 
 def _read_text(path: str, field: str) -> str:
-    return decode(read_file_head(path, field=field, most=MAX_FILE_BYTES + 1))
+    return decode(read_file_head(path, field=field, max_bytes=MAX_FILE_BYTES + 1))
 
 
 def _section_lines(heading: str, lines: Sequence[ImportLine]) -> Iterator[str]:

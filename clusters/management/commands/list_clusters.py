@@ -42,22 +42,22 @@ class Command(PanelCommand):
             help=_("exit with code 5 if a listed cluster has a problem"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        validate_states(given.state, STATES)
-        wanted = given.state or STATES
-        found = [row for row in _all_clusters() if row.verdict.state in wanted]
+    def run(self, args: Namespace) -> ExitCode:
+        validate_states(args.state, STATES)
+        states = args.state or STATES
+        found = [row for row in _all_clusters() if row.verdict.state in states]
         clusters = worst_first(found)
-        if given.json:
+        if args.json:
             self.print_json([asdict(cluster) for cluster in clusters])
         else:
-            self._show(given, clusters)
-        is_well = all(c.verdict.state in OK_STATES and not c.warnings for c in clusters)
-        return ExitCode.DONE if is_well or not given.check else ExitCode.UNHEALTHY
+            self._show(args, clusters)
+        all_ok = all(c.verdict.state in OK_STATES and not c.warnings for c in clusters)
+        return ExitCode.DONE if all_ok or not args.check else ExitCode.UNHEALTHY
 
-    def _show(self, given: Namespace, clusters: list[ClusterRow]) -> None:
+    def _show(self, args: Namespace, clusters: list[ClusterRow]) -> None:
         if clusters:
             self.print_table(cluster_table(clusters))
-        elif given.state:
+        elif args.state:
             self.print_line(_("No cluster is in this state."))
         else:
             line = self.command_line("create_cluster", "NAME", "--wait")

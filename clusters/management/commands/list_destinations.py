@@ -17,20 +17,22 @@ class Command(PanelCommand):
     help = gettext_noop("List backup destinations.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> ExitCode:
-        places = queries.destination_list()
-        if given.json:
-            self.print_json([asdict(place) for place in places])
+    def run(self, args: Namespace) -> ExitCode:
+        destinations = queries.destination_list()
+        if args.json:
+            self.print_json([asdict(place) for place in destinations])
             return ExitCode.DONE
-        if not places:
+        if not destinations:
             self.print_line(
                 _("No destinations: snapshots are only on the panel's disk.")
             )
             return ExitCode.DONE
-        self.print_table(destination_table(places))
-        for line in disk_warnings(places):
+        self.print_table(destination_table(destinations))
+        for line in disk_warnings(destinations):
             self.print_line(line)
-        for place in places:
-            if place.reason:
-                self.print_line(f"{place.name}: {place.reason} {place.cure}".rstrip())
+        for destination in destinations:
+            if destination.reason:
+                self.print_line(
+                    f"{destination.name}: {destination.reason} {destination.cure}".rstrip()
+                )
         return ExitCode.DONE

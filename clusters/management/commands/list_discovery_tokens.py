@@ -24,10 +24,10 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        validate_limit(given.limit)
-        tokens, _more = queries.token_list(store=given.store, limit=given.limit)
-        if given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        validate_limit(args.limit)
+        tokens, _more = queries.token_list(store=args.store, limit=args.limit)
+        if args.json:
             self.print_json([asdict(token) for token in tokens])
             return ExitCode.DONE
         for line in token_table(tokens):

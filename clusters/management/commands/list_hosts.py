@@ -17,9 +17,9 @@ class Command(PanelCommand):
     help = gettext_noop("List the hosts where members can run.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         hosts = queries.host_list()
-        if given.json:
+        if args.json:
             self.print_json([asdict(host) for host in hosts])
             return ExitCode.DONE
         if not hosts:

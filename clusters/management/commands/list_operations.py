@@ -34,13 +34,13 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        validate_limit(given.limit)
-        validate_states(filter(None, [given.state]), OperationState.values)
+    def run(self, args: Namespace) -> ExitCode:
+        validate_limit(args.limit)
+        validate_states(filter(None, [args.state]), OperationState.values)
         operations, _more = queries.operation_list(
-            cluster_name=given.cluster, state=given.state, limit=given.limit
+            cluster_name=args.cluster, state=args.state, limit=args.limit
         )
-        if given.json:
+        if args.json:
             self.print_json([asdict(operation) for operation in operations])
         elif operations:
             self.print_table(operation_table(operations))

@@ -27,10 +27,10 @@ class Command(PanelCommand):
         )
         add_limit(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        validate_limit(given.limit)
-        rows, _more = queries.snapshot_list(cluster=given.cluster, limit=given.limit)
-        if given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        validate_limit(args.limit)
+        rows, _more = queries.snapshot_list(cluster=args.cluster, limit=args.limit)
+        if args.json:
             self.print_json([asdict(row) for row in rows])
         elif rows:
             self.print_table(snapshot_table(rows))

@@ -16,9 +16,9 @@ class Command(PanelCommand):
     help = gettext_noop("List discovery stores and their state.")
     examples = ("",)
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         stores = queries.store_list()
-        if given.json:
+        if args.json:
             self.print_json([asdict(store) for store in stores])
             return ExitCode.DONE
         for line in store_table(stores):

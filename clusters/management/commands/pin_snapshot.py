@@ -25,13 +25,13 @@ class Command(PanelCommand):
         add_snapshot_argument(parser)
         parser.add_argument("--off", action="store_true", help=_("unpin the snapshot"))
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(given.snapshot)
-        row = actions.pin_snapshot(asker, found, pinned=not given.off)
-        if given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        found = find_snapshot(args.snapshot)
+        row = actions.pin_snapshot(actor, found, pinned=not args.off)
+        if args.json:
             self.print_json(asdict(queries.snapshot_row(row.pk)))
         else:
-            words = _("%s is pinned.") if row.pinned else _("%s is not pinned.")
-            self.print_line(words % row)
+            message = _("%s is pinned.") if row.pinned else _("%s is not pinned.")
+            self.print_line(message % row)
         return ExitCode.DONE

@@ -27,16 +27,16 @@ class Command(PanelCommand):
             "--forever", action="store_true", help=_("repeat until Ctrl-C")
         )
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         stop = threading.Event()
-        if not given.forever:
-            self._once(given, stop.is_set, quiet=False)
+        if not args.forever:
+            self._once(args, stop.is_set, quiet=False)
             return ExitCode.DONE
         # An exception out of a signal may get lost on its way; an event does not.
         before = {n: signal.signal(n, lambda *_: stop.set()) for n in STOP_SIGNALS}
         try:
             while not stop.is_set():
-                if not self._once(given, stop.is_set, quiet=True):
+                if not self._once(args, stop.is_set, quiet=True):
                     stop.wait(PAUSE_SECONDS)
         finally:
             for number, handler in before.items():
@@ -44,12 +44,10 @@ class Command(PanelCommand):
         return ExitCode.DONE
 
     def _once(
-        self, given: Namespace, is_asked_to_end: Callable[[], bool], *, quiet: bool
+        self, args: Namespace, should_stop: Callable[[], bool], *, quiet: bool
     ) -> int:
-        advanced = actions.reconcile_once(
-            is_asked_to_end, background_copies=given.forever
-        )
-        if given.json and (advanced or not quiet):
+        advanced = actions.reconcile_once(should_stop, background_copies=args.forever)
+        if args.json and (advanced or not quiet):
             self.print_json({"operations": advanced}, indent=None)
         elif advanced or not quiet:
             self.print_line(_("Operations resumed: %d") % advanced)

@@ -45,36 +45,40 @@ class Command(OperationStartCommand):
         add_keep_revision(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        hosts = [name for part in given.hosts for name in part.split(",") if name]
-        if not given.json:
-            self._print_relocations(given.name, hosts)
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        hosts = [name for part in args.hosts for name in part.split(",") if name]
+        if not args.json:
+            self._print_relocations(args.name, hosts)
         question = _("Type %s to recreate all of its members: ")
-        confirm = read_confirmation(self, given, given.name, question)
+        confirm = read_confirmation(self, args, args.name, question)
         operation = with_accepted_warnings(
             self,
-            given,
+            args,
             lambda codes: actions.recover_cluster(
-                asker,
-                given.name,
+                actor,
+                args.name,
                 confirm=confirm,
                 accept=codes,
                 hosts=hosts,
-                raise_revision=not given.keep_revision,
+                raise_revision=not args.keep_revision,
             ),
             _("Do it anyway? [y/N] "),
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
     def _print_relocations(self, name: str, hosts: Sequence[str]) -> None:
         """Where members go that cannot stay."""
         found = queries.preview_recovery(name, hosts)
         for member in found.members:
             if member.goes_to:
-                known = {"name": member.name, "old": member.host, "new": member.goes_to}
+                params = {
+                    "name": member.name,
+                    "old": member.host,
+                    "new": member.goes_to,
+                }
                 self.print_line(
-                    _("%(old)s is unreachable: %(name)s moves to %(new)s.") % known
+                    _("%(old)s is unreachable: %(name)s moves to %(new)s.") % params
                 )
         if found.lone_host:
             self.print_line(
@@ -89,7 +93,7 @@ class Command(OperationStartCommand):
         self.print_line(report.saved)
         self.print_line(report.lost)
         for host in report.away:
-            words = _(
+            message = _(
                 "%s is unreachable. Its old members will be stopped when it returns."
             )
-            self.print_line(words % host)
+            self.print_line(message % host)

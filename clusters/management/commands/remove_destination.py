@@ -24,18 +24,18 @@ class Command(PanelCommand):
         parser.add_argument("name", help=_("name of the destination"))
         parser.add_argument("--confirm", metavar="NAME", help=_("the name again"))
 
-    def run(self, given: Namespace) -> ExitCode:
-        place = queries.destination_row(given.name)
+    def run(self, args: Namespace) -> ExitCode:
+        destination = queries.destination_row(args.name)
         confirm = read_confirmation(
-            self, given, place.name, _("Type %s to remove it: ")
+            self, args, destination.name, _("Type %s to remove it: ")
         )
         actions.remove_destination(
-            Actor(user=None, via=Via.COMMAND), place.name, confirm=confirm
+            Actor(user=None, via=Via.COMMAND), destination.name, confirm=confirm
         )
-        if given.json:
-            self.print_json(asdict(place))
+        if args.json:
+            self.print_json(asdict(destination))
         else:
             self.print_line(
-                _("Removed %s from the panel; its copies are kept.") % place.name
+                _("Removed %s from the panel; its copies are kept.") % destination.name
             )
         return ExitCode.DONE

@@ -31,14 +31,14 @@ class Command(OperationStartCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
-        way = parser.add_mutually_exclusive_group(required=True)
-        way.add_argument(
+        mode = parser.add_mutually_exclusive_group(required=True)
+        mode.add_argument(
             "--as",
             dest="new_name",
             metavar="NAME",
             help=_("restore as a new cluster with this name"),
         )
-        way.add_argument(
+        mode.add_argument(
             "--in-place",
             action="store_true",
             help=_("restore into the snapshot's own cluster; undo-restore reverts it"),
@@ -66,37 +66,37 @@ class Command(OperationStartCommand):
         add_settings_arguments(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(given.snapshot)
-        settings = parse_restore_settings(given)
-        if given.new_name:
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        found = find_snapshot(args.snapshot)
+        settings = parse_restore_settings(args)
+        if args.new_name:
             operation = actions.restore_as_new(
-                asker,
+                actor,
                 found,
-                given.new_name,
-                hosts=given.host,
-                accept=given.accept,
-                settings=replace(settings, raise_revision=not given.keep_revision),
+                args.new_name,
+                hosts=args.host,
+                accept=args.accept,
+                settings=replace(settings, raise_revision=not args.keep_revision),
             )
-            return self.report_operation(given, operation)
+            return self.report_operation(args, operation)
         settings.refuse_in_place()
         question = _("Type %s to restore it to this snapshot: ")
         name = queries.snapshot_row(found).cluster
-        confirm = read_confirmation(self, given, name, question)
+        confirm = read_confirmation(self, args, name, question)
         operation = with_accepted_warnings(
             self,
-            given,
+            args,
             lambda codes: actions.restore_in_place(
-                asker,
+                actor,
                 found,
                 confirm=confirm,
-                raise_revision=not given.keep_revision,
+                raise_revision=not args.keep_revision,
                 accept=codes,
             ),
             _("Do it anyway? [y/N] "),
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s serves the data of the snapshot.") % progress.cluster)

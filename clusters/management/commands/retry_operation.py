@@ -30,13 +30,13 @@ class Command(OperationControlCommand, ProvisioningCommand):
             help=_("continue without the safety snapshot at which it stopped"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         operation = actions.retry_operation(
             Actor(user=None, via=Via.COMMAND),
-            find_operation(given.operation),
-            snapshot=not given.no_snapshot,
+            find_operation(args.operation),
+            snapshot=not args.no_snapshot,
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         if progress.cluster_exists:

@@ -33,27 +33,27 @@ class Command(PanelCommand):
         add_snapshot_argument(parser)
         parser.add_argument("file", type=Path, help=_("file or folder to write to"))
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        snapshot_id = find_snapshot(given.snapshot)
-        if not actions.fetch_snapshot(asker, snapshot_id).is_here:
-            if not given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        snapshot_id = find_snapshot(args.snapshot)
+        if not actions.fetch_snapshot(actor, snapshot_id).is_here:
+            if not args.json:
                 self.print_line(_("Copying it to the panel's disk first."))
             wait_until(
                 lambda: queries.snapshot_row(snapshot_id).is_here,
                 _FETCH_TIMEOUT_SECONDS,
             )
-        found = actions.open_snapshot(asker, snapshot_id)
-        wanted = given.file / found.name if given.file.is_dir() else given.file
+        found = actions.open_snapshot(actor, snapshot_id)
+        target = args.file / found.name if args.file.is_dir() else args.file
         with found.path.open("rb") as file:
             checksum = hashlib.file_digest(file, "sha256").hexdigest()
         if queries.snapshot_row(snapshot_id).sha256 not in {"", checksum}:
             raise ConflictError(
                 FILE_DAMAGED, code="snapshot_damaged", advice=USE_A_COPY
             )
-        copy_file(found.path, wanted)
-        if given.json:
-            self.print_json({"file": str(wanted), "size": found.size})
+        copy_file(found.path, target)
+        if args.json:
+            self.print_json({"file": str(target), "size": found.size})
         else:
-            self.print_line(str(wanted))
+            self.print_line(str(target))
         return ExitCode.DONE

@@ -31,27 +31,27 @@ class Command(PanelCommand):
             metavar="HOURS",
             help=_("hours between snapshots, or `never`"),
         )
-        for name, words in (
+        for name, text in (
             ("hourly", _("keep one snapshot for each of the last N hours")),
             ("daily", _("keep one snapshot for each of the last N days")),
             ("weekly", _("keep one snapshot for each of the last N weeks")),
         ):
-            parser.add_argument(f"--{name}", type=int, metavar="N", help=words)
+            parser.add_argument(f"--{name}", type=int, metavar="N", help=text)
         add_accept(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
+    def run(self, args: Namespace) -> ExitCode:
         changes: dict[str, int | None] = {
-            name: getattr(given, name)
+            name: getattr(args, name)
             for name in ("hourly", "daily", "weekly")
-            if getattr(given, name) is not None
+            if getattr(args, name) is not None
         }
-        if given.every is not None:
-            changes["hours"] = None if given.every == NEVER else given.every
+        if args.every is not None:
+            changes["hours"] = None if args.every == NEVER else args.every
         if changes:
-            asker = Actor(user=None, via=Via.COMMAND)
-            actions.change_schedule(asker, given.name, changes, accept=given.accept)
-        found = queries.snapshot_schedule(given.name)
-        if given.json:
+            actor = Actor(user=None, via=Via.COMMAND)
+            actions.change_schedule(actor, args.name, changes, accept=args.accept)
+        found = queries.snapshot_schedule(args.name)
+        if args.json:
             self.print_json(asdict(found))
         else:
             self.print_line(_describe_schedule(found))
@@ -61,8 +61,8 @@ class Command(PanelCommand):
 def _describe_schedule(found: ScheduleView) -> str:
     if found.hours is None:
         return _("Snapshots are taken only on request, and none is deleted.")
-    words = _(
+    text = _(
         "A snapshot is taken every %(hours)s h. Retention: %(hourly)s hourly, "
         "%(daily)s daily and %(weekly)s weekly."
     )
-    return words % asdict(found)
+    return text % asdict(found)

@@ -42,30 +42,30 @@ class Command(PanelCommand):
         )
         add_accept(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        if given.forget:
-            actions.forget_login(asker, given.name)
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        if args.forget:
+            actions.forget_login(actor, args.name)
         else:
-            queries.cluster_credentials(given.name)  # fail before the password prompt
+            queries.cluster_credentials(args.name)  # fail before the password prompt
             actions.set_login(
-                asker,
-                given.name,
-                user=given.user,
-                password=_read_password(given.user),
-                accept=given.accept,
+                actor,
+                args.name,
+                user=args.user,
+                password=_read_password(args.user),
+                accept=args.accept,
             )
-        found = queries.cluster_credentials(given.name)
-        if given.json:
+        found = queries.cluster_credentials(args.name)
+        if args.json:
             self.print_json(asdict(found))
         elif found.user:
-            said = _("The panel now authenticates to {name} as {user}.")
+            message = _("The panel now authenticates to {name} as {user}.")
             self.print_line(
-                said.replace("{name}", given.name).replace("{user}", found.user)
+                message.replace("{name}", args.name).replace("{user}", found.user)
             )
         else:
-            said = _("Removed the panel's etcd credentials for {name}.")
-            self.print_line(said.replace("{name}", given.name))
+            message = _("Removed the panel's etcd credentials for {name}.")
+            self.print_line(message.replace("{name}", args.name))
         return ExitCode.DONE
 
 

@@ -30,14 +30,14 @@ class Command(PanelCommand):
             help=", ".join(OLD_ROLES.values()),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        user = user_named(given.user)
+    def run(self, args: Namespace) -> ExitCode:
+        user = user_named(args.user)
         stored = {current: old for old, current in OLD_ROLES.items()}
-        role = stored.get(given.role, given.role)
-        wanted = UserRequest(name=user.name, role=role, is_active=user.is_active)
-        actions.change_user(Actor(user=None, via=Via.COMMAND), user.id, wanted)
-        if given.json:
+        role = stored.get(args.role, args.role)
+        user_request = UserRequest(name=user.name, role=role, is_active=user.is_active)
+        actions.change_user(Actor(user=None, via=Via.COMMAND), user.id, user_request)
+        if args.json:
             self.print_json({"user": user.name, "role": role})
         else:
-            self.print_line(f"{user.name}: {given.role}")
+            self.print_line(f"{user.name}: {args.role}")
         return ExitCode.DONE

@@ -29,10 +29,10 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
 
-    def run(self, given: Namespace) -> ExitCode:
-        page = queries.cluster_page(given.name)
-        space = queries.database_space(given.name)
-        if given.json:
+    def run(self, args: Namespace) -> ExitCode:
+        page = queries.cluster_page(args.name)
+        space = queries.database_space(args.name)
+        if args.json:
             self.print_json(asdict(page) | {"space": _as_json(space)})
         else:
             for line in _lines(page, space):
@@ -69,35 +69,35 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     yield from _connection_lines(page)
     for operation in page.operations[:1]:
         kind = translate_code(operation.kind)
-        words = _format_state(kind, operation.state, operation.explanation)
-        yield _("Last operation: %s") % words
+        text = _format_state(kind, operation.state, operation.explanation)
+        yield _("Last operation: %s") % text
 
 
 def _database_lines(space: DatabaseSpace) -> Iterator[str]:
     if space.size is None or space.free is None:
         return
-    words = _("Database: %(size)s of %(quota)s; defragmenting frees %(free)s.")
+    text = _("Database: %(size)s of %(quota)s; defragmenting frees %(free)s.")
     if space.quota is None:
-        words = _("Database: %(size)s without a quota; defragmenting frees %(free)s.")
+        text = _("Database: %(size)s without a quota; defragmenting frees %(free)s.")
     numbers = {
         "size": filesizeformat(space.size),
         "free": filesizeformat(space.free),
         "quota": filesizeformat(space.quota or 0),
     }
-    yield f"{words % numbers} {space.outlook}".rstrip()
+    yield f"{text % numbers} {space.outlook}".rstrip()
     if space.compaction_note:
         yield space.compaction_note
 
 
 def _health_lines(page: ClusterPage) -> Iterator[str]:
-    verdict = page.verdict
-    yield _format_state(page.name, verdict.state, verdict.what)
-    yield from filter(None, (verdict.why, verdict.do))
+    summary = page.verdict
+    yield _format_state(page.name, summary.state, summary.what)
+    yield from filter(None, (summary.why, summary.do))
     yield from next_step_lines(page)
     if page.outdated:
         adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))
-    for note in verdict.notes:
+    for note in summary.notes:
         yield f"{note.code}: {note.what} {note.do}".rstrip()
         yield from _indented(note.commands)
     for warning in page.warnings:
@@ -115,13 +115,13 @@ def _connection_lines(page: ClusterPage) -> Iterator[str]:
     if not page.endpoints:
         return
     yield page.etcdctl
-    inside = page.from_containers
-    if inside.network:
-        words = _("From containers on the network %(network)s: %(urls)s")
-        yield words % {"network": inside.network, "urls": ",".join(inside.urls)}
-    elif inside.compose:
-        words = _("From containers with network_mode: host: %s")
-        yield words % ",".join(inside.urls)
+    access = page.from_containers
+    if access.network:
+        text = _("From containers on the network %(network)s: %(urls)s")
+        yield text % {"network": access.network, "urls": ",".join(access.urls)}
+    elif access.compose:
+        text = _("From containers with network_mode: host: %s")
+        yield text % ",".join(access.urls)
 
 
 def _indented(commands: Iterable[str]) -> Iterator[str]:
@@ -129,6 +129,6 @@ def _indented(commands: Iterable[str]) -> Iterator[str]:
     return (f"    {line}" for line in commands)
 
 
-def _format_state(what: str, state: str, why: str) -> str:
-    words = say("{what}: {state}. {why}", what=what, state=state, why=why)
-    return translate(words).strip()
+def _format_state(subject: str, state: str, reason: str) -> str:
+    text = say("{what}: {state}. {why}", what=subject, state=state, why=reason)
+    return translate(text).strip()

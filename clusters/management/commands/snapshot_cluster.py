@@ -25,9 +25,9 @@ class Command(OperationStartCommand):
         parser.add_argument("name", help=_("name of the cluster"))
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        return self.report_operation(given, actions.take_snapshot(asker, given.name))
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        return self.report_operation(args, actions.take_snapshot(actor, args.name))
 
     def print_success(self, progress: OperationProgress) -> None:
         rows, _more = queries.snapshot_list(cluster=progress.cluster, limit=1)

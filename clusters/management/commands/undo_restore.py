@@ -37,23 +37,23 @@ class Command(OperationStartCommand):
         add_keep_revision(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
         question = _("Type %s to return to the pre-restore data: ")
-        confirm = read_confirmation(self, given, given.name, question)
+        confirm = read_confirmation(self, args, args.name, question)
         operation = with_accepted_warnings(
             self,
-            given,
+            args,
             lambda codes: actions.undo_restore(
-                asker,
-                given.name,
+                actor,
+                args.name,
                 confirm=confirm,
-                raise_revision=not given.keep_revision,
+                raise_revision=not args.keep_revision,
                 accept=codes,
             ),
             _("Do it anyway? [y/N] "),
         )
-        return self.report_operation(given, operation)
+        return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s serves the pre-restore data again.") % progress.cluster)

@@ -41,20 +41,20 @@ class Command(PanelCommand):
             help=_("member_database: accept that the newest writes may be missing"),
         )
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        called = "" if given.file == STANDARD_INPUT else given.file
-        with actions.upload_snapshot(asker, name=given.name) as upload:
-            for piece in read_chunks(database_path(given.file), field="file"):
-                upload.write(piece)
-            kept = with_accepted_warnings(
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        file_name = "" if args.file == STANDARD_INPUT else args.file
+        with actions.upload_snapshot(actor, name=args.name) as upload:
+            for chunk in read_chunks(database_path(args.file), field="file"):
+                upload.write(chunk)
+            snapshot = with_accepted_warnings(
                 self,
-                given,
-                lambda codes: upload.keep(file=called, accept=codes),
+                args,
+                lambda codes: upload.keep(file=file_name, accept=codes),
                 _("Upload it anyway? [y/N] "),
             )
-        row = queries.snapshot_row(kept.pk)
-        if given.json:
+        row = queries.snapshot_row(snapshot.pk)
+        if args.json:
             self.print_json(asdict(row))
         else:
             self.print_table(snapshot_table([row]))

@@ -26,10 +26,10 @@ class Command(OperationStartCommand):
         add_snapshot_argument(parser)
         super().add_arguments(parser)
 
-    def run(self, given: Namespace) -> ExitCode:
-        asker = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(given.snapshot)
-        return self.report_operation(given, actions.verify_snapshot(asker, found))
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        found = find_snapshot(args.snapshot)
+        return self.report_operation(args, actions.verify_snapshot(actor, found))
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("The snapshot of %s can be restored.") % progress.cluster)
