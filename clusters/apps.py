@@ -5,7 +5,7 @@ from django.utils.translation import gettext_lazy as _
 
 
 class ClustersConfig(AppConfig):
-    """The one app of the panel."""
+    """Configuration of the panel's only Django app."""
 
     name = "clusters"
     verbose_name = _("Clusters")

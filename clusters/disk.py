@@ -1,4 +1,4 @@
-"""Files that outlive a power cut, and what the system refuses in a sentence."""
+"""Durable file writes, and translation of OS errors into BackendError."""
 
 import errno
 import json
@@ -17,7 +17,7 @@ from clusters.core.text import NOTHING, quote, say
 
 @contextmanager
 def translate_os_errors(root: Path) -> Iterator[None]:
-    """Turn what the operating system refuses into a sentence with a code."""
+    """Convert OSError into a BackendError with a code and advice."""
     try:
         yield
     except OSError as error:
@@ -44,7 +44,7 @@ _ERRNO_ADVICE = {
 
 
 def free_disk_space(path: str) -> int | None:
-    """Free bytes on the disk that holds a path; None if it is not accessible."""
+    """Return the free bytes on a path's disk, or None if it is inaccessible."""
     try:
         return shutil.disk_usage(path).free
     except OSError:
@@ -52,7 +52,7 @@ def free_disk_space(path: str) -> int | None:
 
 
 def read_json(path: Path) -> dict[str, Any]:
-    """A JSON object from a file; empty when there is none that can be read."""
+    """Read a JSON object from a file; empty if it is missing or invalid."""
     try:
         content = json.loads(path.read_bytes())
     except (OSError, ValueError):
@@ -61,7 +61,7 @@ def read_json(path: Path) -> dict[str, Any]:
 
 
 def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None:
-    """Replace a file whole. `durable` means that it must outlive a power cut."""
+    """Replace a file atomically. With `durable`, fsync its content first."""
     temp_path = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
     try:
         with temp_path.open("x") as file:
@@ -77,15 +77,17 @@ def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None
 
 
 def start_writeback(file: int, start: int, end: int) -> None:
-    """Let the disk begin with a part of a large file, so that its end has less to wait
-    for. That it is safe is known after fsync, as ever."""
+    """Start flushing part of a large file, to shorten the final fsync.
+
+    The data is durable only after that fsync.
+    """
     if sys.platform == "linux":
-        # Pages that wait for the disk are not dropped, whatever the name says.
+        # Despite its name, DONTNEED starts writeback and keeps dirty pages.
         os.posix_fadvise(file, start, end - start, os.POSIX_FADV_DONTNEED)
 
 
 def sync_folder(folder: Path) -> None:
-    """Names, too, outlive a power cut only then."""
+    """Fsync a folder so that its entries survive a power failure."""
     handle = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(handle)

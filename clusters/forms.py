@@ -1,4 +1,4 @@
-"""Form fields of a request and of etcd's options, for the pages and the admin site."""
+"""Form fields for requests and etcd options, for the web UI and admin site."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -21,7 +21,7 @@ from clusters.queries.words import translate_code
 _SEPARATORS = re.compile(r"[\s,;]+")
 _RANGE = re.compile(r"(\d{1,5})-(\d{1,5})")
 _MAX_PORTS = 64
-# Of the create forms only: REST and the command line keep etcd's defaults.
+# For the create forms only: REST and the command line keep etcd's defaults.
 PRESELECTED_OPTIONS = {
     "auto_compaction_mode": "periodic",
     "auto_compaction_retention": "1h",
@@ -29,7 +29,7 @@ PRESELECTED_OPTIONS = {
 
 
 class NameList(forms.CharField):
-    """Names with commas or blanks between them."""
+    """A list of names separated by commas or spaces."""
 
     def clean(self, value: Any) -> tuple[str, ...]:
         raw = super().clean(value)
@@ -37,7 +37,7 @@ class NameList(forms.CharField):
 
 
 class AliasList(forms.CharField):
-    """Further names of members: `etcd1=store, etcd2=kv`."""
+    """Network aliases of members: `etcd1=store, etcd2=kv`."""
 
     def clean(self, value: Any) -> dict[str, tuple[str, ...]]:
         raw = super().clean(value)
@@ -52,7 +52,7 @@ class AliasList(forms.CharField):
 
 
 class LabelList(forms.CharField):
-    """Labels, one a line: `team=payments`."""
+    """Labels, one per line: `team=payments`."""
 
     widget = forms.Textarea
 
@@ -63,7 +63,7 @@ class LabelList(forms.CharField):
 
 
 class PortList(forms.CharField):
-    """Ports with commas or blanks between them; `23791-23793` is three of them."""
+    """Ports separated by commas or spaces, or ranges such as `23791-23793`."""
 
     def clean(self, value: Any) -> tuple[int, ...]:
         raw = super().clean(value)
@@ -92,7 +92,7 @@ def _invalid_port_message(word: str) -> str:
 
 
 class OptionField(forms.CharField):
-    """An option that is typed, with or without a unit. The action validates it."""
+    """A free-text option, with or without a unit. The action validates it."""
 
     def __init__(self, option: Option) -> None:
         super().__init__(max_length=80)
@@ -130,7 +130,7 @@ def _yes_or_no(value: str) -> bool | None:
 
 
 def option_field(option: Option) -> forms.Field:
-    """The field of one etcd option; left empty, etcd decides."""
+    """Build the field of one etcd option; empty means etcd's default."""
     field = _bare_field(option)
     field.required = False
     field.label = option.flag
@@ -153,7 +153,7 @@ def _bare_field(option: Option) -> forms.Field:
 
 
 def option_fields(prefix: str = "options.") -> dict[str, forms.Field]:
-    """A field for each option, under the name that the desk's problems use."""
+    """Build a field for each option, named as in the actions' validation errors."""
     return {f"{prefix}{name}": option_field(option) for name, option in OPTIONS.items()}
 
 
@@ -170,7 +170,7 @@ _LIST_KINDS = (FieldKind.TEXTS, FieldKind.NUMBERS)
 
 
 def request_field(row: RequestField) -> forms.Field:
-    """The field of one thing that can be said; whether it must be is for the desk."""
+    """Build the form field of a request field; actions decide if it is required."""
     given: dict[str, Any] = {"label": _lazy_translate(row.label), "required": False}
     if row.kind not in {FieldKind.NUMBER, FieldKind.FLAG}:
         given["max_length"] = row.max_length
@@ -184,7 +184,7 @@ def request_fields(
 
 
 def _help(row: RequestField) -> Any:
-    """With how several values are written in one line."""
+    """Return the lazy help text, with a format hint for multi-value fields."""
     if row.kind in _LIST_KINDS:
         return _with_commas(row.help)
     if row.kind == FieldKind.ALIASES:

@@ -1,4 +1,4 @@
-"""The doorbell: look at one thing. Every task may come twice, or not at all."""
+"""Celery tasks. Any task message may be delivered twice, or not at all."""
 
 import os
 import uuid
@@ -22,13 +22,13 @@ from clusters.engine import (
 )
 from clusters.models import Operation
 
-# A look that nobody took within so many seconds is not worth it any more.
+# A health check that no worker took within this many seconds is dropped.
 WATCH_EXPIRES = 10
 
 
 @shared_task(soft_time_limit=3500, time_limit=3600)
 def run_operation(operation_id: str) -> None:
-    """Go on with one operation; a pull over a slow line may take its time."""
+    """Advance one operation. The time limit allows for a slow image pull."""
     run.advance_operation(uuid.UUID(operation_id))
 
 
@@ -71,7 +71,7 @@ def watch_cluster(cluster_id: str) -> None:
 
 @shared_task
 def watch_snapshots() -> None:
-    """Follow what lies in the folder of snapshots, and what people decided about it."""
+    """Maintain the snapshot folder, start due snapshots, and enqueue syncs."""
     _maintain_snapshots()
     for destination_id in places.get_due_destinations():
         visit_place.delay(destination_id)
@@ -79,9 +79,9 @@ def watch_snapshots() -> None:
 
 @shared_task
 def visit_place(place_id: int) -> None:
-    """Copy snapshots to one place, and bring back what is needed.
+    """Sync snapshots with one backup destination.
 
-    A worker only starts the process that does it; a direct call does it here.
+    A worker only starts the sync process; a direct call syncs in this process.
     """
     if not wiring.get_snapshot_catalog().is_usable():
         return
@@ -91,8 +91,8 @@ def visit_place(place_id: int) -> None:
         )
     elif (
         place_id in places.get_due_destinations()
-    ):  # a late duplicate must not cut a pause short
-        # Processes of the pool are replaced now and then; their parent stays.
+    ):  # a late duplicate must not skip the backoff
+        # Pool processes are recycled, so follow their parent.
         in_pool = getattr(current_process(), "index", None) is not None
         copy_process.start_sync_process(
             place_id, os.getppid() if in_pool else os.getpid()
@@ -112,18 +112,18 @@ def watch_store(store_id: str) -> None:
 
 @shared_task
 def settle_token(token_id: str) -> None:
-    """Write a token that was asked for, or take the keys of a burnt one away."""
+    """Create a requested discovery token, or delete the keys of a revoked one."""
     token_writing.process_token(uuid.UUID(token_id))
 
 
 @shared_task
 def settle_login(trial_id: str) -> None:
-    """Try a login that somebody waits for."""
+    """Test etcd credentials for a request that waits for the result."""
     logins.run_credential_test(uuid.UUID(trial_id))
 
 
 def enqueue_pending() -> None:
-    """Ring for everything that waits or was left by a dead worker."""
+    """Enqueue all work that is pending or was abandoned by a dead worker."""
     enqueue_operations()
     enqueue_pending_requests()
 
@@ -133,7 +133,7 @@ def enqueue_operations() -> None:
 
 
 def enqueue_pending_requests() -> None:
-    """What people wait for beside operations; seldom is one of their messages lost."""
+    """Enqueue checks, tokens and credential tests whose message was lost (rare)."""
     for check_id in sweep.get_pending_checks():
         run_check.delay(str(check_id))
     for token_id in sweep.get_pending_tokens():
@@ -143,7 +143,7 @@ def enqueue_pending_requests() -> None:
 
 
 def enqueue_health_checks() -> None:
-    """Ring for a look at everything, now."""
+    """Enqueue health checks of all hosts and clusters now."""
     watch_hosts.apply_async(expires=WATCH_EXPIRES)
     watch_clusters.apply_async(expires=WATCH_EXPIRES)
 
@@ -190,7 +190,7 @@ def reconcile(
 
 
 def has_work() -> bool:
-    """Whether an operation waits for whoever is free."""
+    """Return whether an operation is waiting for a worker."""
     return Operation.claimable().exists()
 
 

@@ -1,7 +1,7 @@
-"""Tell the live streams of other processes that an operation has new lines.
+"""Notify live log streams in other processes of new lines, via Redis pub/sub.
 
-The lines are in the database; a ring that is lost only makes a stream wait for its
-next look.
+The lines are in the database, so a lost notification only makes a stream wait for its
+next poll.
 """
 
 import asyncio
@@ -26,10 +26,8 @@ from redis.retry import Retry
 
 CHANNEL = "etcdpanel:lines"
 TIMEOUT = 1.0
-RETRY_SECONDS = 1.0  # after a failure nothing is tried for this long
-PING_AFTER_SECONDS = (
-    10.0  # after such a silence the broker is asked whether it is still there
-)
+RETRY_SECONDS = 1.0  # pause after a failure
+PING_AFTER_SECONDS = 10.0  # ping the broker after this much silence
 MAX_PENDING = 1000
 
 # Celery takes both CERT_REQUIRED and required, the client only the latter.
@@ -39,12 +37,12 @@ log = logging.getLogger(__name__)
 
 
 def notify_new_lines(operation_id: str) -> None:
-    """Say that an operation has new lines. Takes no time and never fails."""
+    """Announce new log lines of an operation. Never blocks or fails."""
     _publisher.add(operation_id)
 
 
 def broker_url() -> str | None:
-    """The broker's address for a Redis client; None when the broker is no Redis."""
+    """Return the broker's URL for a Redis client, or None if it is not Redis."""
     url = _CERTIFICATES.sub(
         lambda found: found[1] + found[2].lower(),
         str(current_app.conf.broker_url or ""),
@@ -55,9 +53,9 @@ def broker_url() -> str | None:
 
 
 class _Publisher:
-    """One thread a process publishes, so that who announces never waits.
+    """Publishes from one thread per process, so that callers never wait.
 
-    A dead broker, or a slow answer for its name, costs only this thread's time.
+    A dead broker or a slow DNS lookup delays only this thread.
     """
 
     def __init__(self) -> None:
@@ -79,7 +77,7 @@ class _Publisher:
         thread = threading.Thread(target=self._run, name="wakeup", daemon=True)
         try:
             thread.start()
-        except RuntimeError as error:  # the process ends, or has too many threads
+        except RuntimeError as error:  # exiting, or too many threads
             log.debug("Nothing is announced: %s", error)
             return
         self._thread = thread
@@ -107,7 +105,7 @@ class _Publisher:
                 url,
                 socket_timeout=TIMEOUT,
                 socket_connect_timeout=TIMEOUT,
-                retry=Retry(NoBackoff(), 1),  # a broker that restarted is met at once
+                retry=Retry(NoBackoff(), 1),  # reconnect at once after a broker restart
             )
         for operation_id in operation_ids:
             self._client.publish(CHANNEL, operation_id)
@@ -117,7 +115,7 @@ _publisher = _Publisher()
 
 
 def _reset_after_fork() -> None:
-    """Without the thread, the lock and the connection of a parent process."""
+    """Drop the thread, lock and connection inherited from the parent process."""
     global _publisher  # noqa: PLW0603 (a forked child has its own)
     _publisher = _Publisher()
 
@@ -126,7 +124,7 @@ os.register_at_fork(after_in_child=_reset_after_fork)
 
 
 class Subscription:
-    """One stream's ear. A ring between two waits is not lost."""
+    """One stream's subscription. A notification between two waits is not lost."""
 
     def __init__(self) -> None:
         self._notified = asyncio.Event()
@@ -137,7 +135,7 @@ class Subscription:
         self._notified.set()
 
     async def wait(self, timeout: float) -> bool:
-        """Wait for a ring; False when none came in time."""
+        """Wait for a notification; return False on timeout."""
         try:
             await asyncio.wait_for(self._notified.wait(), timeout)
         except TimeoutError:
@@ -147,10 +145,10 @@ class Subscription:
 
 
 class Listener:
-    """The one subscription of a web process, for all of its streams.
+    """A web process's single Redis subscription, shared by all its streams.
 
-    It connects when the first stream comes, and again whenever the broker was away;
-    after each such gap it rings everybody, for something may have been missed.
+    It connects for the first stream and reconnects after an outage. After each gap it
+    notifies all streams, since they may have missed something.
     """
 
     def __init__(self) -> None:
@@ -160,7 +158,7 @@ class Listener:
 
     @contextmanager
     def subscribe(self, operation_id: str) -> Iterator[Subscription]:
-        """Hear of an operation while the context lasts."""
+        """Subscribe to an operation's notifications for the duration of the block."""
         self._listen()
         subscription = Subscription()
         self._subscriptions.setdefault(operation_id, set()).add(subscription)
@@ -196,7 +194,7 @@ class Listener:
         client = AsyncRedis.from_url(
             url,
             socket_connect_timeout=TIMEOUT,
-            retry=AsyncRetry(NoBackoff(), 0),  # a gap must be noticed, not mended
+            retry=AsyncRetry(NoBackoff(), 0),  # no silent retry: a gap must be noticed
         )
         async with client, client.pubsub() as pubsub:
             await pubsub.subscribe(CHANNEL)
@@ -209,7 +207,7 @@ class Listener:
                     self._notify(*self._subscriptions)
 
     async def _next(self, pubsub: PubSub) -> dict[str, Any]:
-        """The next message; an error when even a question is not answered."""
+        """Return the next message; raise if even a ping gets no response."""
         message = await pubsub.get_message(timeout=PING_AFTER_SECONDS)
         if message is None:
             await pubsub.ping()

@@ -1,4 +1,4 @@
-"""The project: settings, URLs and the launcher, and nothing about clusters."""
+"""The Django project: settings, URLs and the launcher, with no cluster logic."""
 
-# The only place that names it; packages and `etcdpanel --version` read it here.
+# The single source of the version, read by packaging and `etcdpanel --version`.
 __version__ = "0.1.0.dev0"

@@ -1,4 +1,4 @@
-"""The names and addresses under which a panel answers."""
+"""The default ALLOWED_HOSTS for the address that the panel binds to."""
 
 import socket
 
@@ -9,10 +9,10 @@ WILDCARD_ADDRESSES = ("0.0.0.0", "::")  # noqa: S104  # compared with, never bou
 
 
 def hosts_for_bind(bind: str) -> list[str]:
-    """Loopback always (health checks ask there), then what the panel listens on.
+    """Return loopback (for health checks) and the addresses the panel listens on.
 
-    An address is no danger in a Host header: a hostile page can bring a *name*
-    that it points here, never our own address.
+    Allowing our own IP addresses in the Host header is safe: a DNS rebinding attack
+    always sends a *name*.
     """
     if bind not in WILDCARD_ADDRESSES:
         return [*LOOPBACK, f"[{bind}]" if ":" in bind else bind]

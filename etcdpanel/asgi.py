@@ -1,4 +1,4 @@
-"""What an ASGI server loads: Django, and the proxies whose word it takes."""
+"""The ASGI application: Django with body size limits and trusted proxy headers."""
 
 import gc
 import os
@@ -18,8 +18,8 @@ from etcdpanel.up.gate import wait_for_gate
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
 
-# All that takes long, before the gate. Nothing of it is garbage, and the collector
-# would look for some again and again.
+# Do all slow imports before waiting at the startup gate. They create no garbage, so the
+# collector would only waste time.
 gc.disable()
 django.setup()
 import_without(
@@ -38,14 +38,14 @@ streamed: Any = StreamedBodyMiddleware(
 )
 
 application = (
-    # Only a listed proxy may say what the client's address and scheme are.
+    # Only a listed proxy may set the client's address and scheme.
     ProxyHeadersMiddleware(streamed, settings.PANEL_TRUSTED_PROXIES)
     if settings.PANEL_TRUSTED_PROXIES
     else streamed
 )
 
-# What was imported stays for ever: the collector need not walk it again in the
-# middle of a request (this halves the slowest pages).
+# Imported objects live forever. Freezing them keeps the collector from scanning them
+# during a request, which halves the time of the slowest pages.
 gc.freeze()
 gc.set_threshold(50_000)
 gc.enable()

@@ -1,7 +1,7 @@
-"""`python -m etcdpanel.beat`: the scheduler, which sends a few messages by name.
+"""`python -m etcdpanel.beat`: the scheduler, which sends periodic tasks by name.
 
-Its own Celery application loads no models and no tasks, and it starts without
-Celery's command line: half the memory of `celery -A etcdpanel beat`.
+It has its own Celery application that loads no models or tasks, and it bypasses
+Celery's command line. This halves the memory of `celery -A etcdpanel beat`.
 """
 
 import logging.config
@@ -18,7 +18,7 @@ app.config_from_object(settings, namespace="CELERY")
 
 @setup_logging.connect(weak=False)
 def log_to_stderr(**_: Any) -> None:
-    """The one logging configuration, which elsewhere Django sets up."""
+    """Apply the shared logging configuration, which Django sets up elsewhere."""
     logging.config.dictConfig(settings.LOGGING)
 
 

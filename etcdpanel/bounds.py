@@ -1,7 +1,6 @@
-"""Turn away a body that is too large while it comes in, not when it lies on disk.
+"""ASGI middleware that rejects an oversized request body as it arrives.
 
-Django writes the whole body of a request to a file before anybody is asked who sends
-it.
+Django would otherwise write the entire body to a file before authenticating the sender.
 """
 
 import json
@@ -26,11 +25,11 @@ TOO_LARGE_PROBLEM = {
 
 
 class BodyTooLargeError(Exception):
-    """More came than was allowed."""
+    """The request body exceeded the limit."""
 
 
 class BodyLimitMiddleware:
-    """Lets a request through as long as its body stays within the limit."""
+    """Passes a request on as long as its body stays within the limit."""
 
     def __init__(self, app: App, limit: int) -> None:
         self.app = app
@@ -65,13 +64,13 @@ class BodyLimitMiddleware:
 
 
 def _content_length(scope: dict[str, Any]) -> int:
-    """What the client says its body's length is; the server has seen to its form."""
+    """Return the declared Content-Length; the server has validated its format."""
     lengths = [value for name, value in scope["headers"] if name == b"content-length"]
     return max((int(each) for each in lengths), default=0)
 
 
 async def _send_too_large(scope: dict[str, Any], send: Send) -> None:
-    """In the words of REST, but for browsers: they would offer those as a download."""
+    """Send a 413 as problem+json, or as text for browsers, which would download it."""
     content, content_type = (
         json.dumps(TOO_LARGE_PROBLEM).encode(),
         b"application/problem+json",

@@ -1,4 +1,4 @@
-"""The Celery application that workers, beat and every `.delay` start from."""
+"""The Celery application used by workers and by every `.delay` call."""
 
 import logging
 import os
@@ -20,15 +20,15 @@ app.steps["worker"].add("etcdpanel.monitor:MonitorStep")
 
 @setup_logging.connect(weak=False)
 def keep_django_logging(**_: Any) -> None:
-    """One logging configuration for all processes: Django's."""
+    """Keep Django's logging configuration, so that all processes share it."""
 
 
 @task_prerun.connect(weak=False)
 def touch_heartbeat(**_: Any) -> None:
-    """Show that this worker takes messages, or does without while there is no broker.
+    """Record that this worker is consuming tasks, or working without a broker.
 
-    A worker may answer pings while it consumes nothing after its broker came
-    back, so the launcher looks at this file instead of asking.
+    After a broker restart a worker may answer pings without consuming anything, so the
+    launcher checks this file instead.
     """
     try:
         home.from_environment().worker_heartbeat.touch()

@@ -1,7 +1,7 @@
-"""How the panel uses Celery, in Celery's own settings.
+"""Celery settings.
 
-The message is only a doorbell: it may be lost (between the broker's POP and the
-worker's note of it) and it may come twice. Operations live in the database;
+A task message is only a notification: it may be lost (between the broker's POP and the
+worker recording it) or delivered twice. Operations are stored in the database; see
 docs/decisions/0001-doorbell.md.
 """
 
@@ -12,55 +12,55 @@ from etcdpanel import env, home
 PANEL_REDIS_URL = CELERY_BROKER_URL = env.secret(
     "ETCDPANEL_REDIS_URL", default=home.from_environment().embedded_broker_url()
 )
-# Delivered again when a worker dies (late), also when only its child did (lost):
-# otherwise such a death counts as done.
+# Redeliver when a worker dies (acks late) or only its child does (worker lost);
+# otherwise the task would count as done.
 CELERY_TASK_ACKS_LATE = True
 CELERY_TASK_REJECT_ON_WORKER_LOST = True
-# No hoarding: what waits here could run elsewhere.
+# No prefetching: a task that waits here could be running on another worker.
 CELERY_WORKER_PREFETCH_MULTIPLIER = 1
-# The journal is the result.
+# Results are recorded in the operation journal.
 CELERY_TASK_IGNORE_RESULT = True
 CELERY_RESULT_BACKEND = None
-# A message is never code.
+# JSON only, so that a message can never execute code.
 CELERY_TASK_SERIALIZER = CELERY_RESULT_SERIALIZER = "json"
 CELERY_ACCEPT_CONTENT = ["json"]
 CELERY_BROKER_TRANSPORT_OPTIONS = {
-    # Short is fine, for a duplicate loses the claim. The timeout alone does not
-    # set the time to recover: without the next two lines it is 100 s longer.
+    # A short timeout is safe because a duplicate fails to claim the operation. Without
+    # the next two settings, recovery takes 100 s longer than the timeout.
     "visibility_timeout": 60,
     "unacked_restore_interval": 5,
     "unacked_restore_throttle": 1,
-    # A broker that went silent is noticed in seconds, not after TCP's hours.
+    # Detect an unresponsive broker in seconds instead of TCP's hours.
     "socket_timeout": 10,
     "socket_connect_timeout": 5,
     "socket_keepalive": True,
     "health_check_interval": 10,
 }
-# A worker waits for its broker as long as it takes.
+# A worker waits for its broker indefinitely.
 CELERY_BROKER_CONNECTION_RETRY_ON_STARTUP = True
 CELERY_BROKER_CONNECTION_MAX_RETRIES = None
-# A door does not: at most 0.3 s, then the sweep rings.
+# Publishers retry for at most 0.3 s; after that, the sweep enqueues the task.
 CELERY_TASK_PUBLISH_RETRY_POLICY = {
     "max_retries": 2,
     "interval_start": 0,
     "interval_step": 0.1,
     "interval_max": 0.2,
 }
-# On SIGTERM (mapped to SIGQUIT by who starts the worker) the calls that are out may
-# end (etcdpanel/ending.py); an idle worker goes at once, for no message ever waits in
-# its memory for a time.
+# On SIGTERM (remapped to SIGQUIT in worker.py) running calls may finish
+# (etcdpanel/worker_shutdown.py). An idle worker exits immediately because it never
+# holds delayed messages in memory.
 CELERY_WORKER_SOFT_SHUTDOWN_TIMEOUT = 20
 CELERY_WORKER_ENABLE_SOFT_SHUTDOWN_ON_IDLE = False
-# Of a slice, not of an operation; needs the prefork pool, others ignore it.
+# Limits per task slice, not per operation. Only the prefork pool enforces them.
 CELERY_TASK_SOFT_TIME_LIMIT = 75
 CELERY_TASK_TIME_LIMIT = 90
-# A leak costs one child, not the machine.
+# Recycle children, so that a memory leak cannot exhaust the machine.
 CELERY_WORKER_MAX_TASKS_PER_CHILD = 200
 CELERY_WORKER_MAX_MEMORY_PER_CHILD = 250_000
-# The lease, not the broker, says who owns an operation.
+# The lease, not the broker, determines who owns an operation.
 CELERY_WORKER_CANCEL_LONG_RUNNING_TASKS_ON_CONNECTION_LOSS = False
-CELERY_WORKER_SEND_TASK_EVENTS = CELERY_TASK_TRACK_STARTED = False  # unheard
-# Two queues, taken from in turn: many sweeps do not delay an operation.
+CELERY_WORKER_SEND_TASK_EVENTS = CELERY_TASK_TRACK_STARTED = False  # unused
+# Two queues, consumed in turn, so that many sweeps do not delay an operation.
 CELERY_TASK_QUEUES = [Queue("ops"), Queue("sweep")]
 CELERY_TASK_DEFAULT_QUEUE = "ops"
 # Periodic tasks and their intervals in seconds. One that no worker takes within its
@@ -79,5 +79,5 @@ CELERY_BEAT_SCHEDULE = {
     }
     for name, seconds in PERIODIC.items()
 }
-# Nothing to remember from one start to the next, so no file that may break.
+# No state needs to survive a restart, so there is no schedule file to corrupt.
 CELERY_BEAT_SCHEDULER = "celery.beat.Scheduler"

@@ -1,6 +1,6 @@
-"""The command `etcdpanel`: the launcher, the panel's own commands, and Django's.
+"""Entry point of `etcdpanel`: the launcher, the panel's commands and Django's.
 
-Django is loaded only when it is needed: `etcdpanel run` lives as long as the panel.
+Django is loaded only when needed, because `etcdpanel run` lives as long as the panel.
 """
 
 import os
@@ -27,7 +27,7 @@ def main() -> int:
         return launch(args)
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     name = "manage.py" if Path(program).name == "manage.py" else "etcdpanel"
-    # A shell that completes words asks Django, which knows them all.
+    # Shell completion is left to Django, which knows all commands.
     if "DJANGO_AUTO_COMPLETE" not in os.environ and (
         output := get_help_or_version(name, args)
     ):
@@ -43,12 +43,15 @@ def hyphenate(args: list[str]) -> str:
 
 
 def get_help_or_version(name: str, args: list[str]) -> str:
-    """What is answered without Django, if it is that; so it works with any setting."""
+    """Return the help or version text if `args` asks for it, otherwise "".
+
+    Does not load Django, so it works even with invalid settings.
+    """
     if args in HELP_ARGUMENTS:
         from etcdpanel.overview import render_help
 
         return render_help(name)
-    # `manage.py --version` is Django's version, as ever.
+    # `manage.py --version` prints Django's version, as usual.
     if args == ["--version"] and name == "etcdpanel":
         from importlib.metadata import version
 

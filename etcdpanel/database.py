@@ -1,4 +1,4 @@
-"""From a database's address to what Django wants to know of it."""
+"""Conversion of a database URL into Django's database settings."""
 
 import environ  # type: ignore[import-untyped]  # ships no types
 
@@ -10,8 +10,8 @@ IDLE_TRANSACTION_OPTION = "-c idle_in_transaction_session_timeout=30s"
 def from_url(url: str) -> dict[str, object]:
     config: dict[str, object] = environ.Env.db_url_config(url)
     if config["ENGINE"] == "django.db.backends.sqlite3":
-        # Readers never wait for the writer; a writer takes its lock at once
-        # instead of failing when it upgrades a read lock that another wants.
+        # With WAL, readers never wait for the writer. IMMEDIATE takes the write lock up
+        # front instead of failing on a contended upgrade from a read lock.
         options = {
             "transaction_mode": "IMMEDIATE",
             "timeout": 20,
@@ -22,15 +22,15 @@ def from_url(url: str) -> dict[str, object]:
         env.raise_invalid(
             "ETCDPANEL_DATABASE_URL must begin with sqlite:/// or postgres://"
         )
-    # A worker that is frozen in the middle of a write keeps rows from others: its
-    # session is ended, which gives them back; when it thaws, its lease is lost.
+    # A worker frozen in a transaction would keep its row locks, so PostgreSQL ends its
+    # session. By the time it resumes, it has lost its lease.
     url_options = config.get("OPTIONS")
     options = {
         "options": IDLE_TRANSACTION_OPTION,
         **(url_options if isinstance(url_options, dict) else {}),
     }
-    # Each ASGI request has a thread of its own, so a kept connection would never
-    # be found again. One that outlived a restart of the database is replaced.
+    # Each ASGI request has its own thread, so persistent connections would never be
+    # reused. Health checks replace a connection that outlived a database restart.
     return {
         **config,
         "OPTIONS": options,

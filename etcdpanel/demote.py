@@ -1,8 +1,8 @@
-"""`python -m etcdpanel.demote COMMAND ...`: give up root, keep the engine's socket.
+"""`python -m etcdpanel.demote COMMAND ...`: drop root but keep Docker access.
 
-The socket belongs to a group whose number differs from machine to machine, so a
-Compose file cannot name it. This looks, joins the group, becomes the user that owns
-the panel's home, and runs the command.
+The Docker socket's group ID differs between machines, so a Compose file cannot name it.
+This module joins that group, becomes the owner of the panel's home, and runs the
+command.
 """
 
 import os

@@ -1,7 +1,8 @@
-"""How a worker ends: what is at work goes on to its next border, and no further.
+"""Graceful worker shutdown: running tasks stop at their next safe point.
 
-Celery's soft shutdown sleeps for all of its time, whatever the pool does meanwhile: its
-main process hears nothing of the children then. So they share a page of memory with it.
+Celery's soft shutdown always sleeps for its full timeout, because its main process
+receives nothing from the pool meanwhile. The children therefore report their state
+through a page of shared memory.
 """
 
 import mmap
@@ -18,13 +19,13 @@ from etcdpanel.celery import app
 _POLL_SECONDS = 0.05
 _NEVER = threading.Event()
 
-# One byte says that the worker ends, and one for each child that it is at work.
+# One byte signals shutdown, followed by one busy flag per child.
 _shared_state = mmap.mmap(-1, mmap.PAGESIZE)
 _SHUTDOWN_FLAG = 0
 
 
 class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run time
-    """Waits for its children for as long as they work, and for a time at most."""
+    """A worker whose soft shutdown ends once all children are idle, or times out."""
 
     def wait_for_soft_shutdown(self) -> None:
         _shared_state[_SHUTDOWN_FLAG] = True
@@ -41,7 +42,7 @@ def _set_busy(*, busy: bool) -> None:
 
 @worker_process_init.connect(weak=False)
 def _init_child(**_: Any) -> None:
-    """In each child; one that took a killed one's place is not at work yet."""
+    """Initialize a pool child, clearing the busy flag of a killed predecessor."""
     _set_busy(busy=False)
     shutdown.set_stop_check(lambda: bool(_shared_state[_SHUTDOWN_FLAG]))
 

@@ -1,7 +1,7 @@
-"""Read settings from the environment, and fail loudly on a bad value.
+"""Typed access to environment variables that fails loudly on invalid values.
 
-Django is imported only to complain: the launcher reads its few settings here
-too, and must stay small.
+Django is imported only to raise an error, because the launcher also reads its settings
+here and must stay small.
 """
 
 import os
@@ -11,7 +11,7 @@ from typing import NoReturn
 
 
 def raise_invalid(message: str) -> NoReturn:
-    """Stop with a sentence that names the variable and what it may hold."""
+    """Raise ImproperlyConfigured; `message` names the variable and valid values."""
     from django.core.exceptions import ImproperlyConfigured
 
     raise ImproperlyConfigured(message)
@@ -22,12 +22,12 @@ def is_set(name: str) -> bool:
 
 
 def text(name: str, *, default: str = "") -> str:
-    """An empty variable counts as unset, as Compose files write it."""
+    """Return a variable's value; empty counts as unset, as in Compose files."""
     return os.environ.get(name) or default
 
 
 def address(name: str, *, default: str) -> str:
-    """Where something is fetched from. Here an empty variable means: from nowhere."""
+    """Return a download URL. Unlike elsewhere, an empty value means disabled."""
     value = os.environ.get(name, default).strip().rstrip("/")
     if value and re.fullmatch(r"https?://[^\s/?#]+(/[^\s?#]*)?", value) is None:
         raise_invalid(
@@ -61,7 +61,7 @@ def choice(name: str, *, default: str, choices: tuple[str, ...]) -> str:
 
 
 def names(name: str) -> list[str]:
-    """A list written with commas."""
+    """Return a comma-separated list."""
     return [part.strip() for part in text(name).split(",") if part.strip()]
 
 
@@ -70,7 +70,7 @@ def folder(name: str, *, default: Path) -> Path:
 
 
 def folders(name: str) -> list[Path]:
-    """A list of folders, separated as in PATH."""
+    """Return a list of existing folders, separated as in PATH."""
     parts = [part for part in text(name).split(os.pathsep) if part]
     missing = [part for part in parts if not Path(part).expanduser().is_dir()]
     if missing:
@@ -79,7 +79,7 @@ def folders(name: str) -> list[Path]:
 
 
 def secret(name: str, *, default: str = "") -> str:
-    """The variable itself, or the content of the file that NAME_FILE names."""
+    """Return the variable's value, or the content of the file named by NAME_FILE."""
     path = text(f"{name}_FILE")
     if not path:
         return text(name, default=default)

@@ -1,4 +1,4 @@
-"""How Django answers a request that came through ASGI."""
+"""Django's ASGI handler, adapted for synchronous views and streamed uploads."""
 
 from typing import Any
 
@@ -9,16 +9,16 @@ from etcdpanel.streaming import StreamedRequest
 
 
 class SyncASGIHandler(ASGIHandler):
-    """Django, with each request in one thread, and bodies that views read themselves.
+    """Runs each request in one thread and lets views stream the request body.
 
-    No view here is async. Django would still pass every request from a thread to the
-    loop and back at each middleware, which costs more than a short answer itself.
+    No view is async. Django would still switch between a thread and the event loop at
+    every middleware, which costs more than a short response itself.
     """
 
     request_class = StreamedRequest
     _middleware_chain: Any
 
     def load_middleware(self, *_: bool, **__: bool) -> None:
-        """Django asks for async ones; a live stream holds no thread either way."""
+        """Load synchronous middleware; a live stream holds no thread either way."""
         super().load_middleware(is_async=False)
         self._middleware_chain = sync_to_async(self._middleware_chain)

@@ -1,4 +1,4 @@
-"""Headers that Django has no setting for."""
+"""Middleware for response headers that Django has no setting for."""
 
 from collections.abc import Callable
 
@@ -6,7 +6,7 @@ from django.http import HttpRequest, HttpResponseBase
 
 
 class NoStore:
-    """Nothing behind the login is kept by a browser or a proxy."""
+    """Keeps browsers and proxies from caching pages behind the login."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponseBase]) -> None:
         self.get_response = get_response

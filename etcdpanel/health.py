@@ -1,4 +1,4 @@
-"""Is this web process fit to serve? The only page without a login."""
+"""The /healthz readiness endpoint of a web process, which needs no login."""
 
 import shutil
 
@@ -8,13 +8,13 @@ from django.http import HttpRequest, JsonResponse
 
 from etcdpanel import home
 
-# Below that hardly a row and hardly a line of a log can be written.
+# With less free space, database and log writes start to fail.
 MIN_FREE_BYTES = 1024 * 1024
 
 
 @login_not_required
 def healthz(_request: HttpRequest) -> JsonResponse:
-    """Names what is missing and nothing else: strangers may read it."""
+    """Report only which dependency is failing, because the endpoint is public."""
     if _disk_is_full():
         return JsonResponse({"status": "unavailable", "why": "disk"}, status=503)
     try:
@@ -26,7 +26,7 @@ def healthz(_request: HttpRequest) -> JsonResponse:
 
 
 def _disk_is_full() -> bool:
-    """Where the home is; on PostgreSQL a web process may do without one."""
+    """Check the home's disk; with PostgreSQL, a web process may have no home."""
     try:
         return shutil.disk_usage(home.from_environment().path).free < MIN_FREE_BYTES
     except OSError:

@@ -1,4 +1,4 @@
-"""The folder where a panel keeps what it must remember on this machine."""
+"""The panel's home folder (ETCDPANEL_HOME), which holds its local state."""
 
 import os
 import secrets
@@ -12,7 +12,7 @@ ROOT = installation.ROOT
 
 @dataclass(frozen=True)
 class Home:
-    """Where each thing lies below ETCDPANEL_HOME."""
+    """The paths under ETCDPANEL_HOME."""
 
     path: Path
 
@@ -42,26 +42,30 @@ class Home:
 
     @property
     def broker_url(self) -> Path:
-        """Written by the launcher, so that a shell finds the running broker."""
+        """The file in which the launcher records the broker's URL for shell
+        commands.
+        """
         return self.run / "broker_url"
 
     @property
     def worker_heartbeat(self) -> Path:
-        """Touched by the worker at each task: alive *and* consuming."""
+        """The file that the worker touches for each task, showing that it consumes."""
         return self.run / "worker_pulse"
 
     def embedded_broker_url(self) -> str:
-        """Where the embedded broker listens, if this home has one.
+        """Return the embedded broker's URL.
 
-        If not, nothing listens at this address: a ring is refused at once, and
-        the sweep of the panel that starts next finds the operation.
+        If this home has none, return an address at which nothing listens: enqueuing
+        fails immediately, and the sweep of the next panel to start finds the operation.
         """
         if not self.broker_url.exists():
             return "redis://127.0.0.1:1/0"
         return self.broker_url.read_text(encoding="utf-8").strip()
 
     def create(self) -> None:
-        """For the owner only: it holds keys, the database and members' data."""
+        """Create the folders owner-only: they hold keys, the database and member
+        data.
+        """
         try:
             self.path.mkdir(mode=0o700, parents=True, exist_ok=True)
             self.path.chmod(0o700)
@@ -78,7 +82,7 @@ def from_environment() -> Home:
 
 
 def write_private(path: Path, content: str) -> None:
-    """Replace a file that only its owner may read, never half-written."""
+    """Atomically write a file that only its owner can read."""
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -86,15 +90,15 @@ def write_private(path: Path, content: str) -> None:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(content)
         temporary.replace(path)
-    finally:  # a full disk leaves none either
+    finally:  # also after a full disk
         temporary.unlink(missing_ok=True)
 
 
 def get_or_create_secret(path: Path) -> str:
-    """The secret of this file, made at first use.
+    """Return the secret in this file, generating it on first use.
 
-    Web, worker and beat may ask at the same moment: a link, unlike a rename,
-    fails when another was first, and then all read the first one's.
+    Web, worker and beat may race. Unlike a rename, a hard link fails if another process
+    was first, so all of them read the same secret.
     """
     if not path.exists():
         temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")

@@ -1,6 +1,7 @@
-"""Where the panel's code is: in a checkout of the repository, or in a package.
+"""Detection of the installation type: repository checkout or installed package.
 
-The two differ in where templates and the default home are, and in what one types.
+The two differ in the location of templates and the default home, and in how commands
+are invoked.
 """
 
 import os
@@ -9,7 +10,7 @@ from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parent
 ROOT = PACKAGE.parent
-# A built package carries the templates inside; in the repository they are at the top.
+# A built package contains the templates; a checkout has them at the top level.
 IS_PACKAGE = (PACKAGE / "templates").is_dir()
 TEMPLATES = (PACKAGE if IS_PACKAGE else ROOT) / "templates"
 
@@ -17,13 +18,13 @@ LAUNCHER_COMMANDS = ("run", "demo", "stop", "demo-clean")
 
 
 def default_home() -> Path:
-    """Beside the code in a checkout; otherwise where the system keeps a user's data."""
+    """Return `var` in a checkout, otherwise the system's user data folder."""
     if not IS_PACKAGE:
         return ROOT / "var"
     if sys.platform == "darwin":
         return Path.home() / "Library/Application Support/etcdpanel"
     xdg_data_home = Path(os.environ.get("XDG_DATA_HOME", ""))
-    # The specification ignores a relative one.
+    # The XDG specification says to ignore a relative path.
     data = (
         xdg_data_home if xdg_data_home.is_absolute() else Path.home() / ".local/share"
     )
@@ -31,7 +32,7 @@ def default_home() -> Path:
 
 
 def format_invocation(command: str) -> str:
-    """What a person types here to run that command."""
+    """Return the command line that runs `command` in this installation."""
     if IS_PACKAGE:
         return f"etcdpanel {command}"
     if command in LAUNCHER_COMMANDS:

@@ -1,8 +1,8 @@
-"""Where log lines go: to stderr, which the launcher, Docker or systemd keeps."""
+"""Logging configuration: stderr, which the launcher, Docker or systemd captures."""
 
 from typing import Any
 
-# Four lines for each sweep, every five seconds.
+# These would log four lines per sweep, every five seconds.
 NOISY_LOGGERS = ("celery.beat", "celery.app.trace", "celery.worker.strategy")
 
 

@@ -26,16 +26,16 @@ from etcdpanel.home import ROOT
 log = logging.getLogger(__name__)
 
 POLL_SECONDS = 0.5
-# For all but operations, which continue at once after a crash.
+# For everything except operations, which must resume promptly after a crash.
 SLOW_POLL_SECONDS = 5.0
-# So long whoever is rung for has to come.
+# Time for a worker to pick up an overdue check before the fallback starts.
 PICKUP_TIMEOUT_SECONDS = 10.0
-# Its start costs more than its stay.
+# Starting the fallback costs more than keeping it running.
 FALLBACK_MIN_SECONDS = 60.0
 STOP_SECONDS = 5.0
 
-# A child of the pool that is forked during a look would take SQLite's open files and
-# locks for its own, and read and write past the others.
+# A pool child forked during a poll would inherit SQLite's open files and locks as its
+# own, and bypass the locking of other processes.
 _fork_lock = threading.RLock()
 os.register_at_fork(
     before=_fork_lock.acquire,
@@ -45,7 +45,7 @@ os.register_at_fork(
 
 
 class WorkPoller:
-    """A thread of the worker's main process, from its start to its stop."""
+    """A thread that runs in the worker's main process for its whole lifetime."""
 
     def __init__(self, processes: int) -> None:
         self._processes = processes
@@ -64,9 +64,7 @@ class WorkPoller:
         self._fallback.stop()
 
     def _run(self) -> None:
-        self._run_safely(
-            self._poll
-        )  # before all else: who died may have held an operation
+        self._run_safely(self._poll)  # first: a dead worker may have held an operation
         self._run_safely(tasks.enqueue_health_checks)
         while not self._stop.wait(POLL_SECONDS):
             if is_busy(self._processes):
@@ -106,7 +104,7 @@ class WorkPoller:
 
 
 def run_without_forking(poll: Callable[[], None]) -> None:
-    """While no process is forked; afterwards the database is closed."""
+    """Run `poll` while blocking forks, then close the database connection."""
     with _fork_lock:
         try:
             poll()
@@ -115,7 +113,7 @@ def run_without_forking(poll: Callable[[], None]) -> None:
 
 
 class FallbackProcess:
-    """The process that works while nobody hears the bell."""
+    """The process that does the work while no worker consumes tasks."""
 
     def __init__(self) -> None:
         self._process: subprocess.Popen[bytes] | None = None
@@ -137,7 +135,7 @@ class FallbackProcess:
             self._process = subprocess.Popen(command, cwd=ROOT)  # noqa: S603  # ours
 
     def stop(self) -> None:
-        """An operation that it holds is gone on with by whoever comes next."""
+        """Stop the process; another worker resumes any operation that it held."""
         process, self._process = self._process, None
         if process is None:
             return
@@ -150,7 +148,7 @@ class FallbackProcess:
 
 
 def is_busy(processes: int) -> bool:
-    """Whether all of the pool is at work, so that no message is taken just now."""
+    """Return whether every pool process is busy, so no task can be consumed."""
     return len(state.active_requests) >= processes
 
 

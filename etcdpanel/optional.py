@@ -1,6 +1,7 @@
-"""Libraries without the optional packages that they look for at their start.
+"""Importing a library without the optional packages that it would detect.
 
-What is there for another reason is found by them too, and costs time and memory.
+A library also finds packages that were installed for other reasons, and loading them
+costs time and memory.
 """
 
 import sys
@@ -8,9 +9,9 @@ from importlib import import_module
 
 
 def import_without(module: str, *, without: tuple[str, ...]) -> None:
-    """Load it as if these were not installed; they can be imported afterwards."""
+    """Import `module` with the `without` packages hidden during the import."""
     hidden = [name for name in without if name not in sys.modules]
-    # Nothing in the place of a module is Python's own way to say that there is none.
+    # None in sys.modules makes Python raise ImportError for that module.
     sys.modules.update(dict.fromkeys(hidden))  # type: ignore[arg-type]
     try:
         import_module(module)

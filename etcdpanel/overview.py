@@ -18,7 +18,7 @@ NAME_COLUMN_WIDTH = 24
 
 
 def _(message: str) -> str:
-    """Mark a sentence for translators."""
+    """Mark a message for translation."""
     return message
 
 
@@ -56,7 +56,7 @@ SUBJECT_ORDER = (
 
 
 def render_help(program: str) -> str:
-    """The whole page."""
+    """Return the complete help page."""
     translate = get_translator()
     lines = [
         f"etcdpanel {__version__}: " + translate(_("create and manage etcd clusters")),
@@ -79,7 +79,7 @@ def render_help(program: str) -> str:
 
 
 def group_by_subject() -> dict[str, dict[str, str]]:
-    """Name and summary of each command, below its subject."""
+    """Map each subject to its commands' names and summaries."""
     found: dict[str, dict[str, str]] = {subject: {} for subject in SUBJECT_ORDER}
     found["Panel"] = PANEL_COMMANDS
     for name, summary in iter_panel_commands():
@@ -109,7 +109,7 @@ def iter_panel_commands() -> Iterator[tuple[str, str]]:
 
 
 def parse_summary(source: str) -> str:
-    """What its class says as `help`, a sentence that is marked for translators."""
+    """Return the translatable `help` string in a command's source, or ""."""
     for node in ast.walk(ast.parse(source)):
         match node:
             case ast.Assign(
@@ -123,7 +123,7 @@ def parse_summary(source: str) -> str:
 
 
 def get_translator() -> Callable[[str], str]:
-    """Into the language of the shell, as the commands themselves speak it."""
+    """Return gettext for the shell's language, as the commands choose it."""
     names = ("LC_ALL", "LC_MESSAGES", "LANG")
     locale_name = next(filter(None, map(os.environ.get, names)), "")
     languages = ["zh_Hans"] if locale_name.lower().startswith("zh") else []

@@ -1,4 +1,4 @@
-"""What is printed when nobody reads it any more, as after `| head`."""
+"""Tolerance for a closed stdout or stderr pipe, as after `| head`."""
 
 import io
 import stat
@@ -8,7 +8,7 @@ from typing import Any, TextIO
 
 
 class TolerantPipe(io.FileIO):
-    """A pipe whose reader may go: what is written afterwards is dropped."""
+    """A pipe that discards writes once its reader has exited."""
 
     def write(self, data: Any, /) -> int:
         try:
@@ -18,12 +18,12 @@ class TolerantPipe(io.FileIO):
 
 
 def ignore_broken_pipes() -> None:
-    """A command does its whole work, and ends as it would have, whoever reads."""
+    """Let a command finish and exit normally even if its output pipe closes."""
     sys.stdout, sys.stderr = _wrap_pipe(sys.stdout), _wrap_pipe(sys.stderr)
 
 
 def _wrap_pipe(stream: TextIO) -> TextIO:
-    # A process may also begin without the one or the other; then it is None.
+    # A stream is None if the process was started without it.
     if not isinstance(stream, io.TextIOWrapper):
         return stream
     if not stat.S_ISFIFO(fstat(stream.fileno()).st_mode):

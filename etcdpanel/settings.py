@@ -1,4 +1,4 @@
-"""Settings, all of them read from the environment with safe defaults.
+"""Django settings, read from the environment with safe defaults.
 
 docs/settings.md explains each variable; a test compares the two.
 """
@@ -20,7 +20,7 @@ PORT = env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535)
 BIND = env.text("ETCDPANEL_BIND", default="127.0.0.1")
 DEBUG = env.boolean("ETCDPANEL_DEBUG", default=False)
 
-# What clusters/engine/wiring.py reads
+# Settings read by the engine
 
 PANEL_HOME = HOME.path
 PANEL_ETCD_IMAGE = env.text("ETCDPANEL_ETCD_IMAGE", default="quay.io/coreos/etcd")
@@ -45,13 +45,13 @@ PANEL_WORKER_THREADS = env.integer(
 PANEL_SNAPSHOTS_GB = env.integer(
     "ETCDPANEL_SNAPSHOTS_GB", default=20, least=1, maximum=1_000_000
 )
-PANEL_MEMORY_SOCKET = ""  # the pretended world's; only tests set it
+PANEL_MEMORY_SOCKET = ""  # the fake backend's; only tests set it
 
-# Who may reach it, and how
+# Allowed hosts and proxies
 
 ALLOWED_HOSTS = addresses.hosts_for_bind(BIND) + env.names("ETCDPANEL_ALLOWED_HOSTS")
 CSRF_TRUSTED_ORIGINS = env.names("ETCDPANEL_TRUSTED_ORIGINS")
-# With TLS there is a proxy, and the nearest one is on this machine.
+# HTTPS implies a reverse proxy, by default on this machine.
 PANEL_TRUSTED_PROXIES = env.names("ETCDPANEL_TRUSTED_PROXIES") or (
     ["127.0.0.1", "::1"] if HTTPS else []
 )
@@ -96,7 +96,7 @@ MIDDLEWARE = [
     "django.middleware.common.CommonMiddleware",
     "django.middleware.csrf.CsrfViewMiddleware",
     "django.contrib.auth.middleware.AuthenticationMiddleware",
-    # Deny by default: a view that forgot to ask for a login has one all the same.
+    # Deny by default: a view that forgets to require a login is still protected.
     "django.contrib.auth.middleware.LoginRequiredMiddleware",
     "django.contrib.messages.middleware.MessageMiddleware",
     "django.middleware.clickjacking.XFrameOptionsMiddleware",
@@ -116,13 +116,14 @@ TEMPLATES = [
                 "django.contrib.messages.context_processors.messages",
                 "clusters.web.roles.role",
             ],
-            # A template library on its own floor, the pages'.
+            # Registered explicitly, so that the template tags can live in the web
+            # layer.
             "libraries": {"panel": "clusters.web.tags"},
         },
     }
 ]
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
-# The panel has a token model of its own; knox's migrations would make theirs too.
+# The panel has its own token model; knox's migrations would also create knox's.
 MIGRATION_MODULES = {"knox": None}
 DATA_UPLOAD_MAX_MEMORY_SIZE = 1024 * 1024
 
@@ -132,7 +133,7 @@ LANGUAGE_CODE = "en"
 LANGUAGES = [("en", _("English")), ("zh-hans", _("Simplified Chinese"))]
 LOCALE_PATHS = [BASE_DIR / "clusters" / "locale"]
 
-# Plain names with a hash; compressing them too would make the first start slow.
+# Hashed names only; compressing the files too would slow down the first start.
 STATIC_URL = "/static/"
 STATIC_ROOT = HOME.static
 STORAGES = {
@@ -192,13 +193,13 @@ LANGUAGE_COOKIE_SAMESITE = "Lax"
 
 SECURE_SSL_REDIRECT = HTTPS
 SECURE_REDIRECT_EXEMPT = [r"^healthz$"]
-# It holds for all that the machine serves; names below it are promised when asked.
+# HSTS applies to everything the host serves, so subdomains are opt-in.
 _HSTS_LEVELS = ("off", "host", "subdomains", "preload")
 HSTS = env.choice("ETCDPANEL_HSTS", default="host", choices=_HSTS_LEVELS)
 SECURE_HSTS_SECONDS = 365 * 24 * 3600 if HTTPS and HSTS != "off" else 0
 SECURE_HSTS_PRELOAD = HSTS == "preload"
 SECURE_HSTS_INCLUDE_SUBDOMAINS = SECURE_HSTS_PRELOAD or HSTS == "subdomains"
-SILENCED_SYSTEM_CHECKS = ["security.W005", "security.W021"]  # advice to promise more
+SILENCED_SYSTEM_CHECKS = ["security.W005", "security.W021"]  # suggest stricter HSTS
 X_FRAME_OPTIONS = "DENY"
 CONTENT_SECURITY_POLICY = {
     "DIRECTIVES": {
@@ -226,13 +227,13 @@ REST_FRAMEWORK = {
     "EXCEPTION_HANDLER": "clusters.api.errors.handle",
     # Per user and web process; against runaway scripts.
     "DEFAULT_THROTTLE_RATES": {"change": "120/min", "check": "120/min"},
-    "URL_FORMAT_OVERRIDE": None,  # the Accept header says it; `format` is a parameter
+    "URL_FORMAT_OVERRIDE": None,  # use Accept; `format` is a parameter
 }
 KNOX_TOKEN_MODEL = "clusters.ApiToken"  # noqa: S105  # a model, not a password
 REST_KNOX = {
     "AUTH_HEADER_PREFIX": "Bearer",
     "TOKEN_TTL": timedelta(days=365),
-    "TOKEN_PREFIX": "pnl_",  # so that a leaked one can be searched for
+    "TOKEN_PREFIX": "pnl_",  # makes leaked tokens searchable
 }
 SPECTACULAR_SETTINGS = {
     "TITLE": "etcdpanel",
@@ -242,7 +243,7 @@ SPECTACULAR_SETTINGS = {
     "SERVE_INCLUDE_SCHEMA": False,
     "SERVE_PERMISSIONS": ["rest_framework.permissions.IsAuthenticated"],
     "COMPONENT_SPLIT_REQUEST": True,
-    "COMPONENT_SPLIT_PATCH": False,  # what a PATCH needs, it needs
+    "COMPONENT_SPLIT_PATCH": False,  # PATCH keeps its required fields
     "ENUM_GENERATE_CHOICE_DESCRIPTION": False,
 }
 

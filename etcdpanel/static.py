@@ -1,4 +1,4 @@
-"""Static files, whole: WhiteNoise's choice of file and headers, without its stream."""
+"""Static file middleware: WhiteNoise without streaming responses."""
 
 from typing import Any
 
@@ -9,10 +9,10 @@ from whitenoise.middleware import (  # type: ignore[import-untyped]  # ships no 
 
 
 class StaticFiles(WhiteNoiseMiddleware):  # type: ignore[misc]  # the same
-    """Answer with the file's bytes.
+    """Serves a static file as one in-memory response.
 
-    WhiteNoise answers with an iterator, which an ASGI server can only send after
-    a thread has read all of it, with a warning. The files are small.
+    WhiteNoise returns a synchronous iterator, which under ASGI is read completely in a
+    thread first, with a warning. The files are small.
     """
 
     @staticmethod

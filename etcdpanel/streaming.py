@@ -1,7 +1,7 @@
-"""Bodies that a view reads while they come, for files that are too large to wait for.
+"""Streamed request bodies, which views read as they arrive, for large uploads.
 
-Django writes the whole body of a request to a file before it asks who has sent it, and
-hands it over afterwards.
+Django would otherwise write the entire body to a file before authenticating the sender
+and calling the view.
 """
 
 import asyncio
@@ -14,15 +14,15 @@ from django.core.handlers.asgi import ASGIRequest
 from etcdpanel.bounds import App, Message, Receive, Send
 
 _BODY = "etcdpanel.body"
-# Whoever sends nothing for so long will send nothing more.
+# A client that sends nothing for this long is considered gone.
 READ_TIMEOUT_SECONDS = 60.0
-# Who was refused half-way is heard a little longer: a line that is cut at once takes
-# the answer with it.
+# After rejecting an upload midway, keep reading briefly: closing the connection at once
+# would lose the response.
 LINGER_SECONDS = 5.0
 
 
 class StreamedBody:
-    """Read in the thread of a view; the server takes no more than that asks for."""
+    """A body that a view's thread reads; data is received only on demand."""
 
     def __init__(self, receive: Receive, max_read_bytes: int) -> None:
         self.is_finished = False
@@ -32,7 +32,7 @@ class StreamedBody:
         self._buffer = b""
 
     def read(self, size: int | None = None) -> bytes:
-        """So many bytes at most, and none at the end; without `size` all of them."""
+        """Return up to `size` bytes, or b"" at the end; without `size`, everything."""
         if size is None or size < 0:
             return self._read_all()
         while not self._buffer and not self.is_finished:
@@ -41,13 +41,13 @@ class StreamedBody:
         return chunk
 
     def readline(self) -> bytes:
-        """A line, or as much of it as came at once: so Django reads what follows."""
+        """Return a line, or the part that has arrived, as Django needs to read on."""
         line, end, rest = self.read(self._max_read_bytes).partition(b"\n")
         self._buffer = rest + self._buffer
         return line + end
 
     def close(self) -> None:
-        """There is nothing to close: what is left is nobody's."""
+        """Do nothing; the unread rest of the body is discarded."""
 
     def _read_all(self) -> bytes:
         content = b""
@@ -74,7 +74,7 @@ class StreamedBody:
         return bytes(message.get("body", b""))
 
     async def drain(self) -> None:
-        """Hear the rest for a moment, and forget it."""
+        """Read and discard the rest of the body for a short time."""
         try:
             async with asyncio.timeout(LINGER_SECONDS):
                 while not self.is_finished:
@@ -84,14 +84,14 @@ class StreamedBody:
 
 
 class StreamedRequest(ASGIRequest):
-    """A request whose body is the one that comes, if there is such a one."""
+    """A request that uses the streamed body in its scope, if there is one."""
 
     def __init__(self, scope: dict[str, Any], body_file: Any) -> None:
         super().__init__(scope, scope.get(_BODY, body_file))
 
 
 class StreamedBodyMiddleware:
-    """Lets Django read what is sent to some addresses; `fallback` has the rest."""
+    """Streams the bodies of POSTs to `paths`; other requests go to `fallback`."""
 
     def __init__(
         self, app: App, fallback: App, paths: Collection[str], max_read_bytes: int
@@ -127,7 +127,7 @@ class StreamedBodyMiddleware:
 
 
 def _empty_receive() -> Receive:
-    """What Django hears: an empty body, and nothing more until it has answered."""
+    """Return a `receive` that gives Django an empty body and then blocks."""
     sent_body = False
 
     async def receive() -> Message:

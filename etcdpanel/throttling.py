@@ -1,4 +1,4 @@
-"""Throttles and logs wrong passwords, by user name and client address.
+"""Throttling and logging of wrong passwords, by user name and client address.
 
 django-axes counts them in the database, so all web processes share the count.
 """
@@ -26,7 +26,7 @@ _UNKNOWN_ADDRESS = "::"
 
 
 def client_address(request: HttpRequest) -> str:
-    """The address to count by. asgi.py has applied a trusted proxy's header already."""
+    """Return the address to throttle by; asgi.py has applied trusted proxy headers."""
     try:
         address = ipaddress.ip_address(request.META.get("REMOTE_ADDR", ""))
     except ValueError:
@@ -40,7 +40,7 @@ def client_address(request: HttpRequest) -> str:
 
 
 class Backend(AxesStandaloneBackend):
-    """Refuses a locked-out client before its password is checked."""
+    """Rejects a locked-out client before its password is checked."""
 
     def authenticate(self, request: HttpRequest | None, **credentials: Any) -> None:
         # Scripts call Django's authenticate() without a request; axes would raise.
@@ -82,7 +82,7 @@ def _is_locked_out(request: HttpRequest) -> bool:
 
 
 def locked_out(request: HttpRequest, *_: object) -> HttpResponse:
-    """The same answer for right and wrong passwords, and for unknown users."""
+    """Return the lockout page, the same for any password and for unknown users."""
     cool_off = get_cool_off(request)
     seconds = int(cool_off.total_seconds()) if cool_off else 0
     context = {"minutes": seconds // 60}
@@ -95,7 +95,7 @@ def locked_out(request: HttpRequest, *_: object) -> HttpResponse:
 def log_failure(
     credentials: dict[str, Any], request: HttpRequest | None = None, **_: object
 ) -> None:
-    """The user name comes last and quoted, so it cannot imitate another log line."""
+    """Log a failed login, with the user name last and quoted against log forging."""
     if request is not None:
         log.warning(
             "Failed login from %s at %s%s for user %r",

@@ -1,4 +1,4 @@
-"""The doors of the panel: pages, admin site and REST."""
+"""Root URL configuration: web pages, the admin site and the REST API."""
 
 from django.contrib import admin
 from django.contrib.auth import views as auth
@@ -10,8 +10,8 @@ from clusters.api.views.drop_in import NewDiscoveryUrlAlias
 from clusters.web.account import SetPassword
 from etcdpanel.health import healthz
 
-# Here and not with Django: workers and commands have no admin site, and its pages
-# load nearly all of the panel.
+# Done here instead of at Django startup: workers and commands need no admin site, and
+# it imports nearly all of the panel.
 admin.autodiscover()
 
 accounts = [
@@ -31,13 +31,13 @@ urlpatterns = [
     path("i18n/setlang/", login_not_required(set_language), name="set_language"),
     path("accounts/", include(accounts)),
     path("admin/", admin.site.urls),
-    # Where the public service has it: in a script only the host changes.
+    # The public discovery service's path, so that a script only has to change the host.
     path("new", NewDiscoveryUrlAlias.as_view()),
     path("new/", NewDiscoveryUrlAlias.as_view()),
     path("api/v1/", include("clusters.api.urls")),
     path("", include("clusters.web.urls")),
 ]
 
-# Where no view is reached, programs are told in their way, too.
+# API clients get their error format even if no view is reached.
 handler400 = "clusters.api.error_handlers.bad_request"
 handler500 = "clusters.api.error_handlers.server_error"

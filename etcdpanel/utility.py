@@ -1,4 +1,4 @@
-"""Django's command line, which also takes hyphens and knows the launcher's commands."""
+"""Django's command-line utility, with hyphenated names and suggestions."""
 
 import sys
 from difflib import get_close_matches
@@ -40,14 +40,14 @@ class PanelManagementUtility(ManagementUtility):
 
 
 def suggest_commands(command: str, names: list[str]) -> list[str]:
-    """The nearest name, or those that contain the word."""
+    """Return the closest command name, or else those that contain the word."""
     if nearest := get_close_matches(command, names, n=1):
         return nearest
     return [name for name in names if command in name.split("-")][:MAX_SUGGESTIONS]
 
 
 def execute(argv: list[str]) -> int:
-    """Run one; a wrong setting is told in one sentence, without a traceback."""
+    """Run a command; report an invalid setting in one line, without a traceback."""
     try:
         PanelManagementUtility(argv).execute()
     except ImproperlyConfigured as error:

@@ -1,7 +1,7 @@
-"""`python -m etcdpanel.worker`: a Celery worker with the options that fit here.
+"""`python -m etcdpanel.worker`: a Celery worker with the panel's options.
 
-The same as `celery -A etcdpanel worker` with these options, without the command
-line of Celery in the memory of each of its processes.
+Equivalent to `celery -A etcdpanel worker` with these options, but without loading
+Celery's command line into every process.
 """
 
 import gc
@@ -20,7 +20,7 @@ from etcdpanel.celery import app
 
 
 class WorkPollerStep(bootsteps.StartStopStep):
-    """Begins once the pool is there, and before a broker is: it needs none."""
+    """Starts the work poller after the pool, without waiting for a broker."""
 
     requires = ("celery.worker.components:Pool",)
 
@@ -32,27 +32,27 @@ class WorkPollerStep(bootsteps.StartStopStep):
 
 @worker_init.connect(weak=False)
 def share_memory(**_: Any) -> None:
-    """What is loaded before the fork stays shared as long as nobody writes to it,
-    and the collector writes to all it looks at.
+    """Preload modules before the fork and freeze them, so children share the memory.
 
-    The etcd client, 20 MB, would otherwise be loaded by each child for itself. It
-    opens no channel here: those do not survive a fork. So would the parser of C with
-    which each child says that it ends with its parent.
+    Pages stay shared only until written, and the garbage collector writes to every
+    object it scans. Each child would otherwise load the etcd client (20 MB) itself, and
+    also the C parser used to set its parent-death signal. No gRPC channel is opened
+    here, because channels do not survive a fork.
     """
     import_module("clusters.etcd.compat")
-    with suppress(OSError):  # elsewhere than on Linux
+    with suppress(OSError):  # not on Linux
         get_pdeathsig()
     gc.freeze()
     gc.enable()
 
 
 def main() -> int:
-    gc.disable()  # until all is loaded, which leaves no garbage
-    # SIGTERM then waits a bounded time for what is at work (CELERY_WORKER_SOFT_
-    # SHUTDOWN_TIMEOUT); read when Celery's worker is imported, below.
+    gc.disable()  # until everything is loaded, which creates no garbage
+    # Makes SIGTERM wait for running tasks, up to CELERY_WORKER_SOFT_SHUTDOWN_TIMEOUT.
+    # Celery reads this when its worker is imported below.
     os.environ.setdefault("REMAP_SIGTERM", "SIGQUIT")
-    # Django's checks load every URL and with them what only web needs; `migrate` runs
-    # them before each start of the panel.
+    # Django's checks load all URLs and thus web-only code; `migrate` already runs them
+    # before each start of the panel.
     os.environ.setdefault("CELERY_SKIP_CHECKS", "1")
     from etcdpanel.ending import Worker
 
@@ -63,8 +63,8 @@ def main() -> int:
     worker = Worker(
         pool_cls="prefork",
         concurrency=processes,
-        # Talk between workers about themselves, which nobody here listens to; it
-        # would also cost a second at each start.
+        # Nothing uses worker-to-worker messages, and they would add a second to each
+        # start.
         without_gossip=True,
         without_mingle=True,
         without_heartbeat=True,

@@ -1,4 +1,4 @@
-"""Everything one may ask; form, admin site, REST and command line all call this."""
+"""Actions that change state, shared by the web UI, admin site, REST API and CLI."""
 
 from clusters.actions.adoption import adopt_members
 from clusters.actions.asking import Actor

@@ -1,4 +1,4 @@
-"""Replace an outdated definition with that of the members that run."""
+"""Replace an outdated cluster definition with that of the running members."""
 
 from dataclasses import asdict, replace
 
@@ -82,7 +82,7 @@ def _save_member(cluster: Cluster, member: MemberSpec, ordinal: int) -> Member:
 
 
 def _lease_ports(member: Member) -> None:
-    """The member has its ports, even if an outdated definition still claims them."""
+    """Lease the member's ports, even if an outdated definition still claims them."""
     for port in (member.client_port, member.peer_port):
         PortLease.objects.update_or_create(
             host=member.host, port=port, defaults={"member": member}

@@ -1,4 +1,4 @@
-"""Who asks, through which door, and how a request becomes an operation."""
+"""Authorize a request and submit it as an operation, idempotently."""
 
 import hashlib
 import json
@@ -24,7 +24,7 @@ from clusters.models.step import StepState
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Actor:
-    """Who asks, through which door, with which idempotency key."""
+    """The requesting user, the interface they used, and their idempotency key."""
 
     user: User | None
     via: Via
@@ -36,7 +36,7 @@ class Actor:
 
 
 class AccessLevel(StrEnum):
-    """What an action needs; each right contains those before it."""
+    """The access that an action requires. Each level includes the previous ones."""
 
     VIEW = "look"
     CHANGE = "change"
@@ -44,9 +44,10 @@ class AccessLevel(StrEnum):
 
 
 def authorize(actor: Actor, level: AccessLevel = AccessLevel.CHANGE) -> None:
-    """The one place that decides who may ask; the shell and the panel always may.
+    """Raise PanelError unless the actor has the required access level.
 
-    `LOOK` is for what only reads, however much it costs: checks, previews, dry runs.
+    All authorization is decided here. The CLI and the panel itself always pass. `VIEW`
+    covers anything read-only, however expensive: checks, previews, dry runs.
     """
     if actor.user is None:
         return
@@ -70,7 +71,10 @@ def hash_request(kind: OperationKind, request: Mapping[str, Any]) -> str:
 
 
 def find_by_idempotency_key(actor: Actor, digest: str) -> Operation | None:
-    """The operation that this key already made; an error when it made another."""
+    """Return the operation already created with the actor's idempotency key.
+
+    Raises IdempotencyError if the key was used for a different request.
+    """
     if not actor.key:
         return None
     found = Operation.objects.filter(
@@ -95,10 +99,10 @@ def run_idempotent(
     request: Mapping[str, Any],
     submit: Callable[[], Operation],
 ) -> Operation:
-    """What the asker's key made before, otherwise what is asked for now.
+    """Return the operation for the actor's idempotency key, or submit a new one.
 
-    Of two that come with one key at the same moment, the second is refused like a
-    stranger's, and finds then what the first one made.
+    If two requests with the same key race, the second fails like any conflicting
+    request and then finds the operation that the first created.
     """
     digest = hash_request(kind, request)
     earlier = find_by_idempotency_key(actor, digest)
@@ -119,9 +123,9 @@ def start_operation(
     cluster: Cluster | str,
     request: Mapping[str, Any],
 ) -> Operation:
-    """Write an operation and ring; ConflictError while another one is active.
+    """Create and enqueue an operation; ConflictError if another is active.
 
-    What is of no cluster has a name all the same.
+    For an operation without a cluster row, pass a name as `cluster`.
     """
     name = cluster if isinstance(cluster, str) else cluster.name
     require_idle(name)
@@ -169,7 +173,7 @@ def _build_requested_line(actor: Actor, operation: Operation) -> LogLine:
 
 
 def require_idle(cluster_name: str) -> None:
-    """Raise ConflictError that says who does what, and how far it is."""
+    """Raise ConflictError, with actor and progress, if an operation is active."""
     running = get_active_operation(cluster_name)
     if running is None:
         return

@@ -1,4 +1,4 @@
-"""Ask for a look outside before anything is decided."""
+"""Request preflight checks for a cluster that is not created yet."""
 
 from functools import partial
 
@@ -14,9 +14,9 @@ from clusters.models import Check
 def start_check(
     actor: Actor, spec: ClusterSpec, *, ports_may_move: bool = False
 ) -> Check:
-    """Begin the preflight of a definition that is not written.
+    """Start the preflight checks of an unsaved cluster definition.
 
-    `ports_may_move`: nobody named them, so that ports in use are no obstacle.
+    `ports_may_move` means the user chose no ports, so busy ports do not block.
     """
     authorize(actor, AccessLevel.VIEW)
     Check.objects.filter(expires_at__lt=Now()).delete()

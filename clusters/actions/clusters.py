@@ -1,4 +1,4 @@
-"""Ask for a cluster, or for its end."""
+"""Create and delete clusters."""
 
 from functools import partial
 from typing import Any
@@ -48,10 +48,10 @@ _MAX_ATTEMPTS = 3
 def create_cluster(
     actor: Actor, request: ClusterRequest, *, previewed: str = ""
 ) -> Operation:
-    """Write the definition and start to build it.
+    """Save the cluster definition and start the create operation.
 
-    `previewed` is the fingerprint of the plan a person saw; when what would be made
-    now differs, nothing is written and ConflictError tells the difference.
+    `previewed` is the fingerprint of the plan that the user saw. If the plan now
+    differs, nothing is saved and ConflictError carries the difference.
     """
     authorize(actor)
     create = partial(_create, actor, request, previewed)
@@ -63,7 +63,7 @@ def _create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
         try:
             with transaction.atomic():
                 return _try_create(actor, request, previewed)
-        except IntegrityError:  # a neighbour took the name, or a worker a port, now
+        except IntegrityError:  # name or port was taken concurrently
             _require_free_name(request.name)
     raise ConflictError(
         say("The ports of {name} were just taken.", name=request.name),
@@ -76,7 +76,7 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     with_hosts = (
         request if request.hosts else with_default_host(request, host_candidates())
     )
-    # Whoever lends ports of a host waits here for whoever does so already.
+    # Lock the hosts to serialize port allocation.
     hosts = Host.objects.filter(name__in=with_hosts.hosts).order_by("pk")
     list(hosts.select_for_update())
     spec = build_spec(with_hosts, host_candidates(), discovery_resources())
@@ -85,7 +85,7 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     cluster = _save_cluster(actor, spec, request)
     operation = start_operation(actor, OperationKind.CREATE, cluster, request.as_json())
     if with_hosts != request:
-        # Its idempotency key is for what was sent; a retry is for what was chosen.
+        # The request hash covers what was sent; a retry uses the chosen hosts.
         operation.request = with_hosts.as_json()
         operation.save(update_fields=["request"])
     return operation
@@ -99,12 +99,11 @@ def delete_cluster(
     generation: int | None = None,
     snapshot: bool = False,
 ) -> Operation:
-    """Remove a cluster and all its data. `confirm` must be its name.
+    """Delete a cluster and all its data. `confirm` must be its name.
 
-    With `snapshot`, a final one is taken first; if that fails, nothing is removed.
-
-    While it is being created, the create is cancelled instead: its roll-back removes
-    the same things. A repair that the panel began by itself gives way.
+    With `snapshot`, a final one is taken first; if that fails, nothing is removed. A
+    running create is canceled instead, since its rollback removes the same objects. An
+    automatic repair is preempted.
     """
     authorize(actor)
     if confirm != name:
@@ -139,7 +138,7 @@ def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Op
         cancelled = request_cancellation(actor, running, removes=True)
         if cancelled.removes or cancelled.cluster is None:
             return cancelled
-        running = None  # it had just ended, and left the cluster
+        running = None  # it just ended and kept the cluster
     return start_preempting(actor, OperationKind.DELETE, cluster, request, running)
 
 
@@ -195,7 +194,7 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
         accepted=list(request.accept),
         created_by=actor.user,
     )
-    if not spec.serves:  # what a store holds is of no use a moment later
+    if not spec.serves:  # discovery data is short-lived: no backups
         SnapshotSchedule.objects.create(cluster=cluster)
     if spec.serves:
         Store.objects.create(

@@ -1,4 +1,4 @@
-"""Ask for a discovery token, as scripts ask the public service for one."""
+"""Create and revoke discovery tokens, like etcd's public discovery service."""
 
 import threading
 import time
@@ -35,12 +35,12 @@ def new_token(
     anonymous: bool = False,
     reached_as: str = "",
 ) -> DiscoveryToken:
-    """A fresh token of a managed store, written there by a worker.
+    """Return a new token, which a worker writes to a managed store.
 
-    It waits at most two seconds; PanelError `token_not_ready` when the store does not
-    answer by then. `anonymous`: nobody is logged in, so only a store that an admin
-    opened to everybody gives tokens. `reached_as` is the host name by which the panel
-    was asked: a store that listens at every address is reached by it too.
+    Waits at most two seconds, then raises PanelError `token_not_ready`. `anonymous`
+    means no user is logged in, so only stores that an admin opened to everyone qualify.
+    `reached_as` is the host name that the client used for the panel; a store that
+    listens on all addresses is reachable under it too.
     """
     if not anonymous:
         authorize(actor)
@@ -63,7 +63,7 @@ def new_token(
 
 
 def discard_token(actor: Actor, token_id: uuid.UUID) -> DiscoveryToken:
-    """Burn a token that nobody uses: it is never offered again, and its keys go."""
+    """Revoke an unused token and delete its keys from the store."""
     authorize(actor)
     token = DiscoveryToken.objects.filter(pk=token_id).first()
     if token is None:
@@ -88,7 +88,7 @@ def _wait_for_token(token: DiscoveryToken) -> DiscoveryToken:
         threading.Event().wait(_POLL_SECONDS)
         token.refresh_from_db()
     reason = Text.from_json(token.problem) or say("No worker responded in time.")
-    # Nobody waits for it any more; a worker that comes later is not to make it.
+    # The client has stopped waiting, so a late worker must not create the token.
     pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
     if not pending.update(state=TokenState.REFUSED, problem=reason.as_json()):
         token.refresh_from_db()

@@ -1,4 +1,4 @@
-"""Take failed operations off the first page; they stay in the history."""
+"""Dismiss failed operations from the home page. They stay in the history."""
 
 import uuid
 
@@ -14,7 +14,7 @@ from clusters.models.operation import FAILED_STATES
 
 
 def dismiss_failure(actor: Actor, operation_id: uuid.UUID) -> Operation:
-    """Of one operation; dismissing it twice is the same."""
+    """Dismiss one failed operation. Idempotent."""
     authorize(actor)
     operation = _get_failed_operation(operation_id)
     _undismissed_failures().filter(pk=operation.pk).update(dismissed_at=Now())
@@ -23,7 +23,7 @@ def dismiss_failure(actor: Actor, operation_id: uuid.UUID) -> Operation:
 
 
 def dismiss_failures(actor: Actor, newest: uuid.UUID) -> int:
-    """Of all that had failed when `newest` did; how many. What failed since stays."""
+    """Dismiss all failures up to `newest` and return their count."""
     authorize(actor)
     failures = _undismissed_failures().filter(
         finished_at__lte=_get_failed_operation(newest).finished_at

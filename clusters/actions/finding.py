@@ -1,4 +1,4 @@
-"""The cluster that a request names, as whoever asks has seen it."""
+"""Look up the cluster of a request and reject requests based on stale state."""
 
 from clusters.core import outdated
 from clusters.core.errors import ConflictError, NotFoundError
@@ -21,15 +21,17 @@ def cluster_not_found_error(name: str) -> NotFoundError:
 
 
 def require_current_definition(cluster: Cluster, kind: str) -> None:
-    """ConflictError if the last check found the definition outdated. The worker checks
-    again before it changes anything."""
+    """Raise ConflictError if the last check found the definition outdated.
+
+    The worker checks again before it changes anything.
+    """
     found = Observation.outdated(cluster)
     if found is not None and found.blocks(kind):
         raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
 
 
 def require_generation(cluster: Cluster, generation: int | None) -> None:
-    """ConflictError when the definition is not the one that was shown."""
+    """Raise ConflictError if the definition changed since the user saw it."""
     if generation is not None and generation != cluster.generation:
         raise ConflictError(
             say("{name} has changed since this form was opened.", name=cluster.name),

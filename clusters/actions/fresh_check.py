@@ -1,4 +1,4 @@
-"""Have a worker observe a cluster before a request is decided on its state."""
+"""Refresh a cluster's observation before validating a request against it."""
 
 import threading
 import time

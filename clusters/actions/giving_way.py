@@ -1,4 +1,4 @@
-"""What the panel began by itself ends at once when a person wants something else."""
+"""Preempt automatic operations when a user requests another operation."""
 
 from collections.abc import Mapping
 from datetime import datetime
@@ -24,29 +24,29 @@ def start_preempting(
     request: Mapping[str, Any],
     running: Operation | None,
 ) -> Operation:
-    """Write an operation in place of the one that runs, if that gives way."""
+    """Start an operation, canceling the running one if it is preemptible."""
     try:
         with transaction.atomic():
             free_at = preempt_operation(actor, running) if running is not None else None
             operation = start_operation(actor, kind, cluster, request)
             if free_at is not None:
                 Operation.objects.filter(pk=operation.pk).update(next_run_at=free_at)
-    except IntegrityError as error:  # a delete ended just now
+    except IntegrityError as error:  # a delete just finished
         find_cluster(cluster.name)
         raise concurrent_change_error(cluster.name) from error
     return operation
 
 
 def preempt_operation(actor: Actor, running: Operation) -> datetime | None:
-    """End a repair of the panel's own, inside the transaction of what comes instead.
+    """Cancel an automatic operation within the transaction of its successor.
 
-    Its worker, if it has one, finds its fence gone before its next call. The call that
-    is out now may still be answered: what comes instead waits until the lease would
-    have ended, or until that worker lets go. That time is returned.
+    Its worker, if any, fails the fencing check before its next call. A call in flight
+    may still complete, so the successor waits until the lease would have expired or the
+    worker stops. Returns that expiry time.
     """
     if running.via != Via.PANEL or not running.rules.is_preemptible:
         return None
-    # A worker may take it, or end it, at this very moment.
+    # Lock the row: a worker may be claiming or finishing it right now.
     rows = Operation.objects.filter(pk=running.pk, state__in=ACTIVE_STATES)
     locked = rows.select_for_update().first()
     if locked is None:

@@ -1,4 +1,4 @@
-"""What one may ask about the places where members run."""
+"""Actions on the hosts that run members."""
 
 from django.db import transaction
 
@@ -10,10 +10,10 @@ from clusters.models import Host
 
 
 def accept_engine(actor: Actor, name: str) -> None:
-    """Take whichever Docker engine is there now for the host's own.
+    """Accept the Docker engine that now answers at the host's address.
 
-    Members whose data is not on it count as lost. NotFoundError for a host that is
-    not there.
+    Members whose data is not on it count as lost. Raises NotFoundError for an unknown
+    host.
     """
     authorize(actor)
     if not Host.objects.filter(name=name).update(engine_id=""):

@@ -1,4 +1,4 @@
-"""What one may ask about the identity of a cluster."""
+"""Accept a changed cluster ID, or data that went back to an older revision."""
 
 from django.db import transaction
 
@@ -13,15 +13,15 @@ from clusters.models import Cluster, Observation
 
 
 def accept_cluster_id(actor: Actor, name: str, *, cluster_id: str = "") -> Cluster:
-    """Take what all members answer now for the cluster's own: their ID and their data.
+    """Accept the cluster ID and the data that all members now report.
 
-    `cluster_id` is the one that a person was shown; without it the one that was last
-    seen is taken. ConflictError when members do not answer with it.
+    `cluster_id` is the ID that the user saw; it defaults to the last observed one.
+    Raises ConflictError if the members do not report it.
     """
     authorize(actor)
     refresh_observation(name)
     cluster = find_cluster(name)
-    with transaction.atomic():  # no look writes back what it read before
+    with transaction.atomic():  # keep a health check from overwriting this
         observation = (
             Observation.objects.select_for_update().filter(cluster=cluster).first()
         )
@@ -37,7 +37,7 @@ def _accept(cluster: Cluster, observation: Observation, shown: str) -> None:
     reported = found or (_get_expected_id(cluster) if reached.fell_to else "")
     wanted = shown or reported
     if wanted and wanted == cluster.etcd_id and not reached.went_back:
-        return  # accepted before
+        return  # already accepted
     if wanted != reported or not (found or reached.fell_to):
         raise ConflictError(
             _format_mismatch(cluster.name, reported),
@@ -53,7 +53,7 @@ def _accept(cluster: Cluster, observation: Observation, shown: str) -> None:
 
 
 def _get_expected_id(cluster: Cluster) -> str:
-    """As its page shows it."""
+    """Return the cluster ID as the cluster's page shows it."""
     return cluster.etcd_id or as_hex_or_empty(cluster.to_spec().predicted_cluster_id())
 
 

@@ -1,4 +1,4 @@
-"""Make a cluster from a Compose file."""
+"""Create a cluster from a Compose file."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -14,9 +14,9 @@ from clusters.queries.imports import ImportView
 def import_cluster(
     actor: Actor, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
 ) -> Operation:
-    """Create what a file was understood to ask for (`queries.read_import`).
+    """Create the cluster that `queries.read_import` parsed from a file.
 
-    SpecError with every problem of the file; nothing is written then.
+    Raises SpecError with all problems of the file, and then saves nothing.
     """
     authorize(actor)
     if view.problems:

@@ -1,4 +1,4 @@
-"""Give the panel a login to a cluster that has authentication on, or take it away."""
+"""Set or remove the panel's credentials for a cluster with authentication."""
 
 import threading
 import time
@@ -18,22 +18,22 @@ from clusters.models import Cluster, LoginTrial
 from clusters.models.cluster_login import encrypt_login
 from clusters.models.login_trial import CredentialTestState
 
-# A member may need a second for it; one of a busy machine needs more.
+# A member may need a second to check a password, longer on a busy machine.
 MAX_WAIT_SECONDS = 10.0
 UNTESTED = "login_untested"
 _MAX_LENGTH = 1000
 _POLL_SECONDS = 0.05
-# What is wrong with the user rather than with the password.
+# Errors that belong to the user field rather than the password field.
 _USER_FIELD_CODES = frozenset({"login_too_weak", "login_not_wanted"})
 
 
 def set_login(
     actor: Actor, name: str, *, user: str, password: str, accept: Sequence[str] = ()
 ) -> None:
-    """Keep a login that a member of the cluster takes; otherwise nothing changes.
+    """Store credentials if a member accepts them; otherwise change nothing.
 
-    SpecError says at its field what is wrong. Where no member can be asked, as without
-    a quorum, `login_untested` has to be accepted.
+    SpecError names the field at fault. If no member can test them, e.g. without a
+    quorum, `login_untested` must be accepted.
     """
     authorize(actor)
     if problems := tuple(_validate_credentials(user, password)):
@@ -49,7 +49,7 @@ def set_login(
 
 
 def forget_login(actor: Actor, name: str) -> None:
-    """From now on the panel knows only what members tell everybody."""
+    """Remove the credentials, leaving the panel only unauthenticated access."""
     authorize(actor)
     Cluster.objects.filter(pk=find_cluster(name).pk).update(sealed_login="")
 
@@ -65,7 +65,10 @@ def _validate_credentials(user: str, password: str) -> Iterator[Problem]:
 
 
 def _test_credentials(cluster: Cluster, encrypted: str) -> Problem | None:
-    """A worker asks the members, for a request never does; None when it kept it."""
+    """Have a worker test the credentials; return None if it stored them.
+
+    Web requests never contact members themselves.
+    """
     with transaction.atomic():
         attempt = LoginTrial.objects.create(cluster=cluster, sealed_login=encrypted)
         transaction.on_commit(partial(enqueue_credentials_test, attempt.pk))
@@ -74,10 +77,10 @@ def _test_credentials(cluster: Cluster, encrypted: str) -> Problem | None:
     waiting = rows.filter(state=CredentialTestState.ASKED)
     while waiting.exists() and time.monotonic() < deadline:
         threading.Event().wait(_POLL_SECONDS)
-    # A worker that comes later is not to keep it: nobody would know.
+    # A late worker must not store them, since the user would not be told.
     waiting.update(state=CredentialTestState.REFUSED)
     found = rows.first()
-    if found is None:  # with its cluster
+    if found is None:  # deleted with its cluster
         raise cluster_not_found_error(cluster.name)
     rows.delete()
     return None if found.state == CredentialTestState.KEPT else _build_problem(found)

@@ -1,4 +1,4 @@
-"""Ask for a change of who is a member of a cluster."""
+"""Request changes to the members of a running cluster."""
 
 from collections.abc import Collection
 from functools import partial
@@ -42,9 +42,9 @@ def replace_member(
     generation: int | None = None,
     previewed: str = "",
 ) -> Operation:
-    """Replace a member by a new one that copies the data from the others.
+    """Replace a member with a new one that copies its data from the others.
 
-    SpecError says what stands against it; a warning is allowed by its code in `accept`.
+    Raises SpecError with any problems. List a warning's code in `accept` to allow it.
     """
     authorize(actor)
     request = {"name": name, "member": member, "accept": sorted(accept)}
@@ -87,11 +87,11 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     generation: int | None = None,
     previewed: str = "",
 ) -> Operation:
-    """Add or remove members, or stop, start, restart one or let it lead.
+    """Add, remove, stop, start or restart members, or move the leadership.
 
-    `confirm` is the name of a member that is to go; of the cluster, if it will have no
-    quorum for a while and that was accepted. `previewed` is the fingerprint of the plan
-    that the user saw; any other plan is refused with ConflictError.
+    `confirm` is the name of the member to remove, or of the cluster if a temporary loss
+    of quorum was accepted. `previewed` is the fingerprint of the plan that the user
+    saw; any other plan raises ConflictError.
     """
     authorize(actor)
     request: dict[str, Any] = {
@@ -111,9 +111,7 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
         "image": change_request.image,
         "accept": sorted(accept),
     }
-    if (
-        change_request.pause_on_failure
-    ):  # without it, the request keeps the hash that it had
+    if change_request.pause_on_failure:  # omitted if false, so old hashes still match
         request["pause_on_failure"] = True
     if change_request.no_snapshot:
         request["no_snapshot"] = True
@@ -130,7 +128,7 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
 
 
 def get_change_request(operation: Operation) -> ChangeRequest:
-    """What such an operation was asked for."""
+    """Rebuild the change request of an operation."""
     request = operation.request
     return ChangeRequest(
         kind=OperationKind(operation.kind),
@@ -172,7 +170,7 @@ def _change(
         try:
             with transaction.atomic():
                 return _start(actor, cluster, found, request)
-        except IntegrityError:  # somebody took one of the ports just now
+        except IntegrityError:  # a port was taken concurrently
             continue
     raise concurrent_change_error(request["name"])
 
@@ -185,9 +183,7 @@ def _start(
         actor, OperationKind(found.kind), cluster, request, running
     )
     _save_new_members(cluster, found.newcomers)
-    if (
-        found.kind == OperationKind.START
-    ):  # from now on the panel brings it back as any other
+    if found.kind == OperationKind.START:  # resume automatic restarts for this member
         rows = Member.objects.filter(cluster=cluster, name=found.member)
         rows.update(stopped_by="", stopped_at=None)
     operation.request = {
@@ -217,7 +213,7 @@ def _require_confirmation(found: MemberChange, confirm: str) -> None:
 
 
 def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> None:
-    """Members that are to join, with the ports that are lent to them."""
+    """Save the members that will join, and lease their ports."""
     names = {member.host for member in new_members}
     rows = Host.objects.filter(name__in=names).order_by("pk").select_for_update()
     hosts = {host.name: host for host in rows}

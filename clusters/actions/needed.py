@@ -1,4 +1,4 @@
-"""Whether a discovery store is needed just now."""
+"""Protect a discovery store while a cluster is bootstrapping from it."""
 
 from clusters.core.errors import ConflictError
 from clusters.core.text import say

@@ -1,4 +1,4 @@
-"""Cancel an operation, or ask for the same again."""
+"""Look up and cancel operations."""
 
 import uuid
 
@@ -23,7 +23,7 @@ UNFINISHED_STATES = (
 
 
 def cancel_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
-    """Ask for an end at the next step border; asking twice is the same."""
+    """Request cancellation at the next step boundary. Idempotent."""
     authorize(actor)
     return request_cancellation(actor, find_operation(operation_id))
 
@@ -31,7 +31,10 @@ def cancel_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
 def request_cancellation(
     actor: Actor, operation: Operation, *, removes: bool = False
 ) -> Operation:
-    """The same, for an operation in hand; `removes`: all that its cluster has goes."""
+    """Mark an operation for cancellation.
+
+    With `removes`, everything that belongs to its cluster is deleted too.
+    """
     with transaction.atomic():
         active = Operation.objects.filter(pk=operation.pk, state__in=ACTIVE_STATES)
         if removes:

@@ -1,4 +1,4 @@
-"""Let an operation stand still between two members, and say how it goes on."""
+"""Pause and resume rolling operations, or roll back their latest member."""
 
 import uuid
 from datetime import timedelta
@@ -21,7 +21,7 @@ from clusters.models.step import StepState, get_rolling_progress, reset_turn
 
 
 def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
-    """Ask for a stop before the next member; asking twice is the same."""
+    """Request a pause before the next member. Idempotent."""
     authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
@@ -34,8 +34,10 @@ def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
 
 
 def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
-    """Let it go on, with all its time again. A member that did not come back gets its
-    turn once more."""
+    """Resume an operation with a fresh deadline.
+
+    The steps of a member that failed to come back are run again.
+    """
     authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
@@ -53,7 +55,7 @@ def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
 def roll_back_member(
     actor: Actor, operation_id: uuid.UUID, *, member: str = ""
 ) -> Operation:
-    """Let the latest member be as it was before its turn; then it is paused again.
+    """Roll back the most recently changed member, then pause again.
 
     `member` is the one that the user was shown; no other is rolled back.
     """
@@ -71,7 +73,7 @@ def roll_back_member(
 
 
 def _lock_active_operation(operation_id: uuid.UUID) -> Operation:
-    """Nobody changes it meanwhile, neither its worker nor another person."""
+    """Lock an active operation against its worker and other requests."""
     rows = Operation.objects.select_for_update().filter(state__in=ACTIVE_STATES)
     operation = rows.filter(pk=operation_id).first()
     if operation is None:
@@ -154,7 +156,7 @@ def _resume(actor: Actor, operation: Operation) -> None:
 
 
 def _update_and_enqueue(operation: Operation, line: LogLine, **changes: Any) -> None:
-    """Change the row and its log, and let a worker look at it."""
+    """Update the operation, append a log line, and enqueue it on commit."""
     changes |= {"next_run_at": Now(), "last_event": F("last_event") + 1}
     Operation.objects.filter(pk=operation.pk).update(**changes)
     operation.refresh_from_db()

@@ -1,4 +1,4 @@
-"""Do by hand what the panel does by itself."""
+"""Run the panel's background work once, in the calling process."""
 
 from collections.abc import Callable
 
@@ -6,11 +6,11 @@ from collections.abc import Callable
 def reconcile_once(
     is_asked_to_end: Callable[[], bool], *, background_copies: bool = False
 ) -> int:
-    """Go on with all that waits, here and now; how many operations that was.
+    """Run all pending work now and return the number of operations advanced.
 
-    It needs neither broker nor worker. Once it is asked to end, what it holds is given
-    back at the next border, and nothing more is begun.
+    Needs neither broker nor worker. Once asked to stop, it releases its operation at
+    the next step boundary and starts nothing new.
     """
-    from clusters import tasks  # the engine, which no web process needs
+    from clusters import tasks  # lazy: web processes need no engine
 
     return tasks.reconcile(is_asked_to_end, background_copies=background_copies)

@@ -1,4 +1,4 @@
-"""Test a snapshot, restore it in place, undo that, or recover a cluster."""
+"""Verify a snapshot, restore it in place, undo a restore, or recover a cluster."""
 
 import secrets
 import uuid
@@ -42,7 +42,7 @@ from clusters.queries.undo import (
 
 
 def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
-    """Restore it on trial, and compare it with what its cluster held."""
+    """Test-restore a snapshot and compare it with what its cluster held."""
     authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.manifest.get("uploaded"):
@@ -64,7 +64,7 @@ def restore_in_place(
     raise_revision: bool = True,
     accept: Sequence[str] = (),
 ) -> Operation:
-    """Let a cluster go back to a snapshot of its own; `confirm` is its name.
+    """Restore a cluster from one of its own snapshots; `confirm` is its name.
 
     Its current data is saved as a snapshot, which `undo_restore` restores.
     """
@@ -155,11 +155,11 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     raise_revision: bool = True,
     shown: str = "",
 ) -> Operation:
-    """Make a cluster whole again of what its surviving members have, though most are
-    gone for good; `confirm` is its name.
+    """Rebuild a cluster that lost its majority from the survivors' data.
 
-    Members whose host is away go to the `hosts` in turn, or where the panel chooses.
-    `shown` is the `fingerprint` of the recovery that the user saw and confirmed.
+    `confirm` is the cluster's name. Members of unreachable hosts move to `hosts` in
+    turn, or to hosts that the panel chooses. `shown` is the fingerprint of the recovery
+    that the user saw and confirmed.
     """
     authorize(actor)
     cluster = find_cluster(name)
@@ -186,7 +186,7 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
                     "again."
                 ),
             )
-        # The clock of a new host is no reason to stay without a cluster.
+        # Clock skew on a new host must not block a recovery.
         accepted = [*request["accept"], "clock_differs"]
         params = {**_build_restore_params(cluster), **found.request, "accept": accepted}
         return _start(actor, OperationKind.RECOVER, request, params)
@@ -224,7 +224,7 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
 
 
 def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
-    """`mark` is the suffix of the new volumes and of the new cluster token."""
+    """Choose `mark`, the suffix of the new volumes and cluster token."""
     return {"mark": secrets.token_hex(3), **save_pre_restore_request(cluster)}
 
 
@@ -234,7 +234,10 @@ def _start(
     request: Mapping[str, Any],
     params: Mapping[str, Any],
 ) -> Operation:
-    """`params` is added after hashing, so that equal requests have equal hashes."""
+    """Start the operation. `params` are added after hashing the request.
+
+    Equal requests therefore have equal hashes.
+    """
     cluster: Cluster = find_cluster(request["name"])
     with transaction.atomic():
         running = get_active_operation(cluster.name)

@@ -29,9 +29,9 @@ def restore_as_new(
     accept: Sequence[str] = (),
     settings: RestoreSettings = UNCHANGED,
 ) -> Operation:
-    """Create a cluster like the one of the snapshot, with what that held.
+    """Create a cluster with the snapshot's data and original settings.
 
-    Without `hosts` it goes to the same ones; if one is gone, to the first usable one.
+    Without `hosts` it uses the original hosts or, if one is gone, the first usable one.
     """
     authorize(actor)
     row = get_snapshot(snapshot_id)
@@ -57,7 +57,7 @@ def _resolve_version(
 
 
 def _copy_credentials(operation: Operation, row: Snapshot) -> None:
-    """Its users are those of the snapshot, so the old cluster's login fits there."""
+    """Copy the old cluster's credentials: the snapshot has the same users."""
     old = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
     known = {
         str(pk): encrypted for pk, encrypted in old.values_list("pk", "sealed_login")

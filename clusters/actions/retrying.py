@@ -1,4 +1,4 @@
-"""Ask again for what an operation did not finish."""
+"""Retry operations that did not succeed."""
 
 import uuid
 from dataclasses import replace
@@ -32,11 +32,11 @@ from clusters.queries.wishes import ChangeRequest
 def retry_operation(
     actor: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
 ) -> Operation:
-    """A new operation, with a new look at the world and a plan of what is missing.
+    """Start a new operation that plans and does only what is still missing.
 
-    A create that was taken back starts from its request again; a definition that was
-    kept is gone on with. A cluster that took the name since is not touched.
-    `snapshot=False` goes on without the safety snapshot at which it stopped.
+    A rolled-back create starts again from its request; a kept definition is continued.
+    A cluster that has since taken the name is not touched. `snapshot=False` skips the
+    safety snapshot at which the operation stopped.
     """
     authorize(actor)
     old = find_operation(operation_id)
@@ -50,7 +50,7 @@ def retry_operation(
             code="nothing_to_retry",
         )
     if actor.key and (actor.name, actor.key) == (old.actor_name, old.idempotency_key):
-        raise key_reused_error()  # or it would be answered with the old one
+        raise key_reused_error()  # it would return the old operation
     kind = OperationKind(old.kind)
     if old.cluster is not None and kind != OperationKind.FREE_SPACE and is_applied(old):
         # Repeating a restore would discard writes; only its check is missing.
@@ -124,13 +124,13 @@ def _retry_without_cluster(
 
 
 def _get_confirmation(old: Operation) -> str:
-    """What was confirmed once is not asked again."""
+    """Return the confirmation that the user already gave."""
     breaks_quorum = BREAKS_QUORUM in old.request["accept"]
     return old.cluster_name if breaks_quorum else str(old.request["member"])
 
 
 def _require_unused_token(old: Operation, cluster: Cluster) -> None:
-    """Members that were kept hold the token of their attempt, and it serves once."""
+    """Reject the retry if kept members hold a spent single-use discovery token."""
     began = StepRecord.objects.filter(
         operation__cluster=cluster,
         kind=StepKind.START_MEMBER,
@@ -151,7 +151,7 @@ def _require_unused_token(old: Operation, cluster: Cluster) -> None:
 
 
 def _require_not_superseded(old: Operation) -> None:
-    """What a later operation finished must not be begun, or taken back, again."""
+    """Reject a retry that would redo or undo the work of a later operation."""
     adopted_at = old.cluster.adopted.get("at") if old.cluster else None
     if adopted_at and old.created_at < datetime.fromisoformat(adopted_at):
         raise ConflictError(

@@ -1,8 +1,8 @@
-"""Ring the doorbell after a commit. A lost ring costs a moment: the sweep finds it.
+"""Enqueue Celery tasks. The sweep picks up work whose message was lost.
 
-Whoever asks never waits for the broker: a dead one refuses at once, but one that hangs
-would hold a request for half a minute. Tasks are called by name: importing them would
-load the engine into each web process, a third of its start.
+Requests do not wait for the broker: a dead one fails at once, but a hung one would
+block them for half a minute. Tasks are sent by name because importing them would load
+the engine into each web process, a third of its startup time.
 """
 
 import logging
@@ -16,25 +16,25 @@ from clusters import wakeup
 
 log = logging.getLogger(__name__)
 
-# A broker that is well takes a message in a millisecond or two.
+# A healthy broker accepts a message in a millisecond or two.
 SEND_TIMEOUT_SECONDS = 0.3
-# So many hands may be held by a broker that hangs; then nobody rings any more.
+# A hung broker can block this many threads; further messages are dropped.
 MAX_SENDER_THREADS = 4
 _sender_slots = threading.BoundedSemaphore(MAX_SENDER_THREADS)
 
 
 def enqueue_operation(operation_id: uuid.UUID) -> None:
-    wakeup.notify_new_lines(str(operation_id))  # the line that says what was asked
+    wakeup.notify_new_lines(str(operation_id))  # stream the request's log line
     _enqueue("run_operation", operation_id)
 
 
 def enqueue_host_checks() -> None:
-    """For a look at the hosts, before the next one is due."""
+    """Enqueue a health check of all hosts ahead of schedule."""
     _enqueue("watch_hosts")
 
 
 def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
-    """Request an observation of one cluster; False if the broker refuses it."""
+    """Enqueue a health check of one cluster; False if the broker rejects it."""
     return _enqueue("watch_cluster", cluster_id)
 
 
@@ -55,12 +55,12 @@ def enqueue_credentials_test(trial_id: uuid.UUID) -> None:
 
 
 def enqueue_snapshot_maintenance() -> None:
-    """For what was decided about files, before the next look is due."""
+    """Enqueue pending snapshot file changes ahead of schedule."""
     _enqueue("watch_snapshots")
 
 
 def has_external_broker() -> bool:
-    """Whether messages can reach a worker: `memory://` keeps them in this process."""
+    """Return whether messages can reach a worker; `memory://` is in-process."""
     return not str(current_app.conf.broker_url).startswith("memory:")
 
 

@@ -1,4 +1,4 @@
-"""Say what the panel may do to a cluster by itself."""
+"""Configure automatic repair and maintenance of a cluster."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -18,16 +18,19 @@ MAX_FREE_SPACE_DAYS = 365
 def set_repair_paused(
     actor: Actor, name: str, *, hands_off: bool, generation: int | None = None
 ) -> Cluster:
-    """Stop, or resume, everything that the panel does by itself."""
+    """Pause or resume automatic repair and maintenance."""
     return change_cluster(actor, name, {"hands_off": hands_off}, generation)
 
 
 def change_cluster(
     actor: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
 ) -> Cluster:
-    """Change `hands_off`; `replace_after`, the minutes after which the panel replaces a
-    lost member by itself; or `free_space_days`, after which it makes room in the
-    database. None is never."""
+    """Change a cluster's automation settings.
+
+    `hands_off` pauses automatic repair. `replace_after` is the minutes until a lost
+    member is replaced, `free_space_days` the days between runs that free database
+    space. None means never.
+    """
     authorize(actor)
     if problems := tuple(_validate_changes(changes)):
         raise SpecError(problems)

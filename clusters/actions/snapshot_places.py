@@ -1,4 +1,4 @@
-"""Say where copies of snapshots are kept, and have one brought back."""
+"""Manage backup destinations and fetch snapshots from them."""
 
 import os
 import uuid
@@ -22,7 +22,7 @@ from clusters.queries.snapshots import get_snapshot
 
 
 def add_destination(actor: Actor, request: DestinationRequest) -> Place:
-    """Remember it; a worker opens it at once, and copies what there is."""
+    """Save a destination; a worker at once copies existing snapshots to it."""
     authorize(actor)
     request = replace(request, where=parse_address(request.where))
     if errors := (
@@ -40,14 +40,17 @@ def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     try:
         with transaction.atomic():
             destination.save(force_insert=True)
-    except IntegrityError as error:  # a neighbour took the name just now
+    except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(destination_name_problems(request.name)) from error
     transaction.on_commit(enqueue_snapshot_maintenance)
     return destination
 
 
 def _reject_snapshot_folder(request: DestinationRequest) -> None:
-    """The originals would count as their own copies, and the disk cap deletes those."""
+    """Reject the panel's own snapshot folder as a destination.
+
+    The originals would count as their own copies, and the disk cap would delete them.
+    """
     if request.where.is_bucket:
         return
     snapshot_folder = os.path.realpath(Path(settings.PANEL_HOME) / FOLDER)
@@ -57,7 +60,7 @@ def _reject_snapshot_folder(request: DestinationRequest) -> None:
 
 
 def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
-    """The one by which a bucket lets the panel in: keys end, and are replaced."""
+    """Replace the access key of a bucket, e.g. after it has expired."""
     authorize(actor)
     destination = find_destination(name)
     try:
@@ -80,13 +83,13 @@ def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Pla
 
 
 def check_destination(actor: Actor, name: str) -> Place:
-    """Have a worker go there now, and see what lies there."""
+    """Have a worker list and sync the destination now."""
     authorize(actor, AccessLevel.VIEW)
     return _sync_now(find_destination(name))
 
 
 def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
-    """The panel forgets it; what lies there stays."""
+    """Remove a destination from the panel, leaving its files in place."""
     authorize(actor)
     destination = find_destination(name)
     if confirm != destination.name:
@@ -97,7 +100,7 @@ def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
 
 
 def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
-    """Copy one that is only at another place to the panel's disk."""
+    """Download a snapshot that exists only at a destination."""
     authorize(actor)
     row = get_snapshot(snapshot_id)
     if row.is_here:

@@ -1,4 +1,4 @@
-"""Say how often the panel takes snapshots of a cluster, and which it keeps."""
+"""Configure a cluster's snapshot interval and retention."""
 
 from collections.abc import Mapping, Sequence
 
@@ -21,10 +21,10 @@ def change_schedule(
     *,
     accept: Sequence[str] = (),
 ) -> None:
-    """Change `hours` (None: no more), `hourly`, `daily` or `weekly`.
+    """Change `hours` (None disables the schedule), `hourly`, `daily` or `weekly`.
 
-    SpecError names the snapshots that the new rule would delete, until that is
-    accepted.
+    Raises SpecError naming the snapshots that the new rule would delete, unless that
+    warning is accepted.
     """
     authorize(actor)
     cluster = find_cluster(name)

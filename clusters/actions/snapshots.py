@@ -1,4 +1,4 @@
-"""Take, keep and hand out snapshots."""
+"""Take, pin, delete and download snapshots."""
 
 import uuid
 from collections.abc import Mapping, Sequence
@@ -35,7 +35,7 @@ from clusters.queries.snapshots import get_snapshot
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SnapshotFile:
-    """A file as it is sent. Its name tells whose it is wherever it lands."""
+    """A snapshot file for download. Its name includes the cluster's name."""
 
     path: Path
     name: str
@@ -43,8 +43,7 @@ class SnapshotFile:
 
 
 def take_snapshot(actor: Actor, name: str) -> Operation:
-    """Copy what a cluster holds to the panel's disk. One that the panel has just begun
-    by itself gives way."""
+    """Save a snapshot to the panel's disk, preempting an automatic one."""
     authorize(actor)
     request = {"name": name}
     return run_idempotent(
@@ -55,7 +54,7 @@ def take_snapshot(actor: Actor, name: str) -> Operation:
 def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:
     cluster = find_cluster(request["name"])
     running = get_active_operation(cluster.name)
-    # A repair does not: its members are wanted more.
+    # A repair is not preempted: restarting members matters more.
     preemptible = running if running and running.kind in READ_ONLY_KINDS else None
     return start_preempting(
         actor, OperationKind.SNAPSHOT, cluster, request, preemptible
@@ -63,7 +62,7 @@ def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:
 
 
 def pin_snapshot(actor: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
-    """Keep one whatever the rule of its cluster says, or no longer."""
+    """Pin a snapshot to exempt it from retention, or unpin it."""
     authorize(actor)
     return _update_snapshot(snapshot_id, pinned=pinned)
 
@@ -71,7 +70,7 @@ def pin_snapshot(actor: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snaps
 def delete_snapshot(
     actor: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
 ) -> Snapshot:
-    """Its files are gone in a moment, and nothing brings them back."""
+    """Mark a snapshot as deleted; a worker then removes its files for good."""
     authorize(actor)
     if get_snapshot(snapshot_id).key in get_keys_in_use():
         raise ConflictError(
@@ -98,7 +97,7 @@ def adopt_snapshot_folder(actor: Actor) -> Path:
 
 
 def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
-    """The file, for whoever may change its cluster: it holds every key and value."""
+    """Return a snapshot's file. Viewers are denied: it holds all cluster data."""
     if actor.user is not None and is_viewer(actor.user):
         raise PanelError(
             say(

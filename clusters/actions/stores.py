@@ -1,4 +1,4 @@
-"""Ask for a discovery store, change it, or let it go."""
+"""Create, change and delete discovery stores."""
 
 from dataclasses import replace
 
@@ -15,7 +15,6 @@ from clusters.core.text import say
 from clusters.models import Operation, Store
 from clusters.queries.names import name_problems
 
-# Fields of the cluster of one member, and those of the store.
 _STORE_FIELD_BY_CLUSTER_FIELD = {
     "hosts": "host",
     "member_names": "name",
@@ -25,14 +24,14 @@ _STORE_FIELD_BY_CLUSTER_FIELD = {
 
 
 def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
-    """Have the panel run one etcd as a store; it is built like a cluster of one."""
+    """Create a store that the panel runs as a single-member cluster."""
     authorize(actor)
     problems = tuple(managed_store_problems(request))
     if problems:
         raise SpecError(problems)
     try:
         with transaction.atomic():
-            # Asked again with the same key, it stays as somebody may have changed it.
+            # An idempotent replay must not overwrite later changes to the store.
             is_new = not Store.objects.filter(name=request.name).exists()
             operation = create_cluster(actor, build_store_cluster_request(request))
             if request.anonymous and is_new:
@@ -43,14 +42,14 @@ def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
 
 
 def _to_store_problem(problem: Problem) -> Problem:
-    """A problem of the cluster at the field of the store that led to it."""
+    """Map a problem from a cluster field to the matching store field."""
     return replace(
         problem, field=_STORE_FIELD_BY_CLUSTER_FIELD.get(problem.field, problem.field)
     )
 
 
 def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
-    """The cluster of one member that serves as the store."""
+    """Build the request for the single-member cluster that backs the store."""
     return ClusterRequest(
         name=request.name,
         size=1,
@@ -69,7 +68,7 @@ def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
 
 
 def add_external_store(actor: Actor, request: StoreRequest) -> Store:
-    """Remember a store that is there already; a worker looks at it at once."""
+    """Register an existing store and enqueue its first health check."""
     authorize(actor)
     problems = (*external_store_problems(request), *name_problems(request.name))
     if problems:
@@ -84,14 +83,14 @@ def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     try:
         with transaction.atomic():
             store.save(force_insert=True)
-    except IntegrityError as error:  # a neighbour took the name just now
+    except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(name_problems(request.name)) from error
     transaction.on_commit(lambda: enqueue_store_check(store.pk))
     return store
 
 
 def check_store(actor: Actor, name: str) -> Store:
-    """Have a worker look at a store again."""
+    """Enqueue a health check of a store."""
     authorize(actor, AccessLevel.VIEW)
     store = _find_store(name)
     enqueue_store_check(store.pk)
@@ -99,7 +98,7 @@ def check_store(actor: Actor, name: str) -> Store:
 
 
 def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
-    """Let anybody who reaches the panel ask /new for tokens of a store, or not."""
+    """Allow or forbid anonymous requests to /new for a store's tokens."""
     authorize(actor)
     store = _find_store(name)
     store.anonymous = anonymous
@@ -108,9 +107,9 @@ def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
 
 
 def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
-    """Let a store go; one that the panel runs is deleted like a cluster.
+    """Delete a store. A managed store is deleted like a cluster.
 
-    ConflictError while members of a cluster are registering there.
+    Raises ConflictError while members of a cluster are registering there.
     """
     authorize(actor)
     if confirm != name:

@@ -1,4 +1,4 @@
-"""Create bearer tokens for programs, and revoke them."""
+"""Create and revoke API tokens."""
 
 from datetime import timedelta
 
@@ -15,9 +15,9 @@ MAX_NAME_LENGTH = 60
 
 
 def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
-    """A new token of a user, shown this once; only its digest is stored.
+    """Create a token and return it, this once; only its digest is stored.
 
-    For the shell, which may make one of anybody's; other doors use `new_api_token`.
+    For the CLI, which may act for any user. Other interfaces use `new_api_token`.
     """
     _validate_token(name, days)
     user = get_user_model().objects.filter(username=username, is_active=True).first()
@@ -35,8 +35,10 @@ def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
 def new_api_token(
     actor: Actor, name: str, *, days: int = DEFAULT_DAYS, username: str = ""
 ) -> str:
-    """A token of the asker's own; it may do what its user may, so no more than look
-    for one who may only look. A superuser may make one for another user."""
+    """Create a token for the actor, with the same role as its user.
+
+    A superuser may create one for another user.
+    """
     actor_name = actor.user.get_username() if actor.user else ""
     is_own = username in {"", actor_name}
     authorize(actor, AccessLevel.VIEW if is_own else AccessLevel.MANAGE_USERS)
@@ -44,7 +46,7 @@ def new_api_token(
 
 
 def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
-    """End a token at once: one of the asker's own, or any for a superuser."""
+    """Revoke one of the actor's tokens; a superuser may revoke any."""
     authorize(actor, AccessLevel.VIEW)
     tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
     if actor.user is not None and not actor.user.is_superuser:

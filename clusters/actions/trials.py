@@ -1,4 +1,4 @@
-"""Try a snapshot that is of no cluster: where one could be made of it."""
+"""Verify an uploaded snapshot on a host that could run a cluster from it."""
 
 from collections.abc import Mapping
 from functools import partial
@@ -18,7 +18,10 @@ from clusters.queries.restoring_new import request_from_snapshot
 
 
 def verify_uploaded_snapshot(actor: Actor, row: Snapshot) -> Operation:
-    """SpecError while there is no host for it; ConflictError if it wants a login."""
+    """Start a test restore of a snapshot that has no cluster.
+
+    Raises SpecError if no host fits, ConflictError if its data needs credentials.
+    """
     if row.manifest["authentication"]:
         raise ConflictError(
             say(

@@ -1,4 +1,4 @@
-"""Take in a snapshot that was made elsewhere."""
+"""Upload a snapshot that was taken elsewhere."""
 
 import re
 import uuid
@@ -28,7 +28,7 @@ from clusters.snapshots.strangers import upload_error
 
 _GB = 1024**3
 _DEFAULT_NAME = "uploaded"
-# As the panel calls a file that it hands out: CLUSTER-TIME-rREVISION.
+# The panel names downloaded files CLUSTER-TIME-rREVISION.
 _DOWNLOAD_SUFFIX = re.compile(
     r"-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-r\d+(-\d+)?$", re.ASCII
 )
@@ -37,7 +37,7 @@ _MAX_NAME_LENGTH = 36
 
 
 class Upload:
-    """A file on its way. It is a snapshot of the panel once it is kept."""
+    """An upload in progress. `keep` stores it as a snapshot."""
 
     def __init__(
         self, folder: SnapshotFolder, incoming: IncomingSnapshot, name: str
@@ -47,15 +47,16 @@ class Upload:
         self._name = name
 
     def write(self, piece: bytes) -> None:
-        """SpecError as soon as it can not be a snapshot, or has no room."""
+        """Append a chunk; SpecError once the data is invalid or does not fit."""
         self._incoming.write(piece)
 
     def keep(
         self, *, name: str = "", file: str = "", accept: Sequence[str] = ()
     ) -> Snapshot:
-        """All of it was written. `file` is what it was called, for want of a name.
+        """Validate and store the finished upload.
 
-        After a warning it can be called again, with the code in `accept`.
+        `file` is the original file name, used if no name is given. After a warning,
+        call again with its code in `accept`.
         """
         _validate_name(name)
         self._incoming.finish(accept)
@@ -68,7 +69,7 @@ class Upload:
         cluster_name = name or self._name or _name_from_filename(file)
         manifest = _build_manifest(cluster_name, found, self._incoming)
         self._folder.store_upload(manifest, self._incoming.path)
-        # A worker may have found it by now.
+        # A worker may already have indexed the file.
         row = Snapshot.of(manifest.key, manifest)
         Snapshot.objects.bulk_create([row], ignore_conflicts=True)
         return Snapshot.objects.get(pk=row.pk)
@@ -77,10 +78,9 @@ class Upload:
 def upload_snapshot(
     actor: Actor, *, name: str = "", size: int = 0
 ) -> AbstractContextManager[Upload]:
-    """Begin to take one in; what is not kept in the end leaves nothing.
+    """Begin an upload. Unless it is kept, it leaves no files behind.
 
-    `name` is what its cluster is called here, `size` how many bytes are to come, where
-    that is known.
+    `name` is the cluster name to file it under, `size` the expected bytes, if known.
     """
     authorize(actor)
     _validate_name(name)
@@ -101,7 +101,10 @@ def _open_upload(name: str, size: int) -> Iterator[Upload]:
 
 
 def _validate_name(name: str) -> None:
-    """Nor may it be that of a cluster: who names that means its own snapshots."""
+    """Reject invalid names and the names of existing clusters.
+
+    A cluster's name must select only its own snapshots.
+    """
     if not name:
         return
     if not is_dns_label(name):

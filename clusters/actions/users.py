@@ -1,4 +1,4 @@
-"""Create users, change what they may do, and delete them."""
+"""Create, change and delete users."""
 
 from dataclasses import dataclass
 
@@ -18,7 +18,7 @@ from clusters.models.roles import UserRole, role_of
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class UserRequest:
-    """What is wanted of a user."""
+    """The requested name, role and active flag of a user."""
 
     name: str
     role: str = UserRole.OPERATOR
@@ -26,7 +26,7 @@ class UserRequest:
 
 
 def create_user(actor: Actor, request: UserRequest) -> User:
-    """A user without a password; `password_link` lets them choose one."""
+    """Create a user without a password; `password_link` lets them choose one."""
     authorize(actor, AccessLevel.MANAGE_USERS)
     user = User()
     user.set_unusable_password()
@@ -34,9 +34,9 @@ def create_user(actor: Actor, request: UserRequest) -> User:
 
 
 def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
-    """Rename a user, give another role, or shut them out at once.
+    """Rename a user, change their role, or deactivate them at once.
 
-    ConflictError when nobody would be left who can manage users.
+    Raises ConflictError if no superuser would be left.
     """
     authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
@@ -60,9 +60,9 @@ def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
 
 
 def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
-    """The two parts of an address at which a user sets a password, once.
+    """Return the user ID and token for a one-time link to set a password.
 
-    The present password works until then.
+    The current password works until the link is used.
     """
     authorize(actor, AccessLevel.MANAGE_USERS)
     user = _find_user(user_id)
@@ -74,7 +74,7 @@ def require_other_superuser(user: User) -> None:
     """Raise ConflictError if no other superuser could log in."""
     if not user.is_superuser or not user.is_active:
         return
-    # Two who remove each other at the same moment wait here for one another.
+    # Lock, so that two superusers cannot remove each other concurrently.
     list(User.objects.select_for_update().filter(is_superuser=True))
     if not get_active_superuser_ids() - {user.pk}:
         raise ConflictError(
@@ -85,7 +85,7 @@ def require_other_superuser(user: User) -> None:
 
 
 def get_active_superuser_ids() -> set[int]:
-    """Superusers who can log in; one without a password can not yet."""
+    """Return the IDs of active superusers who have a password."""
     superusers = User.objects.filter(is_superuser=True, is_active=True)
     return {user.pk for user in superusers if user.has_usable_password()}
 
@@ -106,7 +106,7 @@ def _save_user(user: User, request: UserRequest) -> User:
         user.username = _validate_username(request.name, user)
     user.is_active = request.is_active
     if request.role != before:
-        # Only superusers need the admin site; others may have been let in there.
+        # Only superusers need the admin site; leave other staff flags alone.
         user.is_superuser = request.role == UserRole.SUPERUSER
         if UserRole.SUPERUSER in {request.role, before}:
             user.is_staff = user.is_superuser
@@ -114,13 +114,13 @@ def _save_user(user: User, request: UserRequest) -> User:
         with transaction.atomic():
             user.save()
             set_viewer(user, viewer=request.role == UserRole.VIEWER)
-    except IntegrityError as error:  # somebody took the name just now
+    except IntegrityError as error:  # the name was taken concurrently
         raise _name_taken_error(user.username) from error
     return user
 
 
 def set_viewer(user: User, *, viewer: bool) -> None:
-    """Store whether a user may only look."""
+    """Store whether a user is restricted to the Viewer role."""
     if viewer:
         Restriction.objects.get_or_create(user=user)
     else:

@@ -1,4 +1,4 @@
-"""The admin site, one more door: it asks the same desk and shows the same views."""
+"""The Django admin site, built on the same actions and queries as the web UI."""
 
 from django.contrib import admin
 from django.utils.translation import gettext_lazy as _
@@ -32,7 +32,7 @@ __all__ = [
     "users",
 ]
 
-# What Django's own pages say and its catalogues lack.
+# Strings that Django's admin templates use but its translation catalogs lack.
 gettext_noop("Model name")
 gettext_noop("Add link")
 gettext_noop("Change or view list link")

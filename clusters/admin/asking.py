@@ -1,4 +1,4 @@
-"""How the admin site asks the desk, and tells what the desk answered."""
+"""Helpers to call actions from the admin site and report their results."""
 
 from collections.abc import Callable, Iterable
 from typing import TypeVar
@@ -22,7 +22,7 @@ _Row = TypeVar("_Row", bound=Model)
 
 
 class ActionRequest(HttpRequest):
-    """A request on its way through Django's admin, with what the desk answered."""
+    """An admin request that carries the result or the error of an action."""
 
     refusal: PanelError | None
     operation: Operation
@@ -30,13 +30,13 @@ class ActionRequest(HttpRequest):
 
 
 def get_actor(request: HttpRequest, key: str = "") -> Actor:
-    if not request.user.is_authenticated:  # nobody would be the panel itself
+    if not request.user.is_authenticated:  # no user would mean the panel itself
         raise PermissionDenied
     return Actor(user=request.user, via=Via.ADMIN, key=key)
 
 
 def format_error(error: PanelError) -> SafeString:
-    """A refusal for a person: what, what to do, what differs, and what is running."""
+    """Format an error with its advice and any conflicting values or operation."""
     message = " ".join(filter(None, [translate(error.text), translate(error.advice)]))
     extra = error.extra if isinstance(error, ConflictError) else {}
     if "operation" in extra:
@@ -45,7 +45,10 @@ def format_error(error: PanelError) -> SafeString:
 
 
 def _format_difference(found: object) -> str:
-    """What a stale form did not know; other differences are told by the sentence."""
+    """List the fields that changed since the form was loaded.
+
+    Other kinds of difference are already described by the error message.
+    """
     if not isinstance(found, dict):
         return ""
     labels = {field.name: field.verbose_name for field in Cluster._meta.fields}  # noqa: SLF001 (public)
@@ -82,7 +85,7 @@ def apply_to_each(
     rows: Iterable[_Row],
     apply: Callable[[_Row], SafeString | str],
 ) -> None:
-    """Ask the desk about each row by itself; one refusal does not stop the others."""
+    """Apply an action to each row; an error in one does not stop the others."""
     for row in rows:
         try:
             messages.success(request, apply(row))

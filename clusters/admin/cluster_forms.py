@@ -1,4 +1,4 @@
-"""The forms of a cluster: the request for one, and the one thing that may change."""
+"""Admin forms to create a cluster and to edit its automation settings."""
 
 import uuid
 from collections.abc import Iterable
@@ -33,19 +33,19 @@ from clusters.models import Cluster
 from clusters.queries.texts import translate
 from clusters.queries.words import translate_code
 
-# The admin site's forms know no dots in names.
+# Prefixes for nested fields, because admin field names cannot contain dots.
 OPTION, DISCOVERY = "option_", "discovery_"
 
 
 class AdminCheckboxes(forms.CheckboxSelectMultiple):
-    """Boxes one below the other, in the style of the admin site."""
+    """Vertically stacked checkboxes in the admin site's style."""
 
     def __init__(self) -> None:
         super().__init__(attrs={"class": "radiolist"})
 
 
 class AcceptField(forms.MultipleChoiceField):
-    """Codes of warnings; its boxes appear once a warning was raised."""
+    """Accepted warning codes; the checkboxes appear once a warning was raised."""
 
     def __init__(self, **kwargs: Any) -> None:
         super().__init__(widget=forms.MultipleHiddenInput, **kwargs)
@@ -63,7 +63,7 @@ class AcceptField(forms.MultipleChoiceField):
 
 
 class DatalistInput(forms.TextInput):
-    """A line of text that offers values to choose from."""
+    """A text input with a list of suggested values."""
 
     def __init__(self, values: Iterable[str]) -> None:
         super().__init__()
@@ -83,14 +83,14 @@ class DatalistInput(forms.TextInput):
 
 
 class ClusterCreateForm(forms.ModelForm):
-    """A request for a cluster. The desk judges it; `refusal` is what the desk said."""
+    """Form to create a cluster. The action validates it and sets `refusal`."""
 
     refusal: ClassVar[PanelError | None] = None
 
     key = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
     class Meta:
-        """A row of this model comes out of it, written by the desk."""
+        """No model fields: the action creates the row."""
 
         model = Cluster
         fields: ClassVar[list[str]] = []
@@ -142,7 +142,7 @@ class ClusterCreateForm(forms.ModelForm):
         )
 
     def _post_clean(self) -> None:
-        """Not the model: what is wrong is said once, by the desk."""
+        """Skip model validation so that the action reports each problem once."""
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
@@ -170,7 +170,7 @@ class ClusterCreateForm(forms.ModelForm):
         )
 
     def _show_warnings(self) -> None:
-        """Boxes for the warnings of this request, those accepted before included."""
+        """Show a checkbox for each warning, including those already accepted."""
         if not isinstance(self.refusal, SpecError):
             return
         found = queries.request_warnings(self.cluster_request())
@@ -181,7 +181,7 @@ class ClusterCreateForm(forms.ModelForm):
 
 
 def _choice_field(row: RequestField) -> forms.ChoiceField:
-    """One of the words that there are; without a default, the panel chooses."""
+    """Build a choice field; without a default it offers "automatic"."""
     none = [] if row.default else [("", _("automatic"))]
     return forms.ChoiceField(
         label=translate(row.label),
@@ -204,14 +204,14 @@ def _host_status(host: queries.HostView) -> str:
 
 
 class AutomationForm(forms.ModelForm):
-    """All that may change in a definition here, and of which state that was seen."""
+    """Form for the automation settings, with the generation the user last saw."""
 
     refusal: ClassVar[PanelError | None] = None
 
     seen_generation = forms.IntegerField(label="", widget=forms.HiddenInput)
 
     class Meta:
-        """Everything else stands there read-only."""
+        """The only editable fields; all others are read-only."""
 
         model = Cluster
         fields: ClassVar[list[str]] = ["hands_off", "replace_after", "free_space_days"]
@@ -229,7 +229,7 @@ class AutomationForm(forms.ModelForm):
         cleaned: dict[str, Any] = super().clean() or {}
         add_action_errors(self, self.refusal)
         if isinstance(self.refusal, ConflictError):
-            # The difference stands above; saving once more is meant.
+            # The conflict is now shown, so saving again overwrites on purpose.
             now = {"seen_generation": str(self.instance.generation)}
             self.data = {**dict(self.data.items()), **now}
         return cleaned

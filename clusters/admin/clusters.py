@@ -1,4 +1,4 @@
-"""Clusters in the admin site: asked for, handed off and deleted through the desk."""
+"""Cluster admin: create, delete and change clusters through the actions layer."""
 
 from typing import Any, cast
 
@@ -110,7 +110,7 @@ _DEFINITION_FIELDS = (
 
 @admin.register(Cluster)
 class ClusterAdmin(ActionModelAdmin):
-    """Definitions are written and removed by the desk alone."""
+    """Admin for clusters. Only actions write and delete their definitions."""
 
     list_display = (
         "name",
@@ -146,7 +146,7 @@ class ClusterAdmin(ActionModelAdmin):
         cluster_page_action("cluster_login", _("etcd credentials…")),
     )
 
-    # The request for a cluster, and the one thing that changes afterwards
+    # Creating a cluster and editing its automation settings
 
     def get_fieldsets(self, request: HttpRequest, obj: Cluster | None = None) -> Any:
         if obj is None:
@@ -210,7 +210,7 @@ class ClusterAdmin(ActionModelAdmin):
         operation = cast("ActionRequest", request).operation
         return HttpResponseRedirect(operation_url(operation.pk))
 
-    # The end of a cluster
+    # Deletion
 
     def delete_view(
         self,
@@ -231,7 +231,7 @@ class ClusterAdmin(ActionModelAdmin):
     ) -> HttpResponse | None:
         return confirm_many(self, request, queryset)
 
-    # Should Django ever find another way here, the desk refuses: no name was typed.
+    # Safeguard: if Django ever calls these, the action rejects the empty confirmation.
     def delete_model(self, request: HttpRequest, obj: Cluster) -> None:
         actions.delete_cluster(get_actor(request), obj.name, confirm="")
 
@@ -246,7 +246,7 @@ class ClusterAdmin(ActionModelAdmin):
         available.pop("delete_selected", None)
         return available
 
-    # What else may be asked
+    # Other actions
 
     @admin.action(
         permissions=["add"], description=_("Retry the last operation if it failed")
@@ -328,7 +328,7 @@ class ClusterAdmin(ActionModelAdmin):
 
         apply_to_each(request, queryset, apply)
 
-    # The list
+    # List columns
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Cluster]:
         return super().get_queryset(request).select_related("observation", "store")
@@ -339,7 +339,7 @@ class ClusterAdmin(ActionModelAdmin):
 
     @admin.display(description=_("purpose"), ordering="serves")
     def purpose(self, cluster: Cluster) -> str:
-        """A cluster of one may be where the members of others meet."""
+        """Link to the discovery store if this single-member cluster serves as one."""
         if not cluster.serves:
             return "-"
         message = gettext("discovery store (%s)") % cluster.serves

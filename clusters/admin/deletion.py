@@ -1,4 +1,4 @@
-"""The page that lists what a deletion removes and asks for each name to be typed."""
+"""Admin confirmation page for deleting clusters by typing each name."""
 
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
@@ -28,7 +28,7 @@ MAX_CLUSTERS_AT_ONCE = 20
 
 
 class DeletionForm(forms.Form):
-    """A line for each cluster; where no name is typed, the cluster stays."""
+    """One confirmation field per cluster; a cluster left blank is not deleted."""
 
     def __init__(self, clusters: Sequence[Cluster], data: Any = None) -> None:
         super().__init__(data)
@@ -40,7 +40,7 @@ class DeletionForm(forms.Form):
             )
 
     def clean(self) -> dict[str, Any]:
-        """One wrong name stops them all: somebody is not looking."""
+        """Reject the whole form if any name is wrong, as that suggests a mistake."""
         cleaned: dict[str, Any] = super().clean() or {}
         typed = {c: cleaned.get(f"confirm_{c.pk}") for c in self.clusters}
         for cluster, name in typed.items():
@@ -66,7 +66,7 @@ class DeletionForm(forms.Form):
 def confirm_one(
     admin: ModelAdmin, request: HttpRequest, cluster: Cluster
 ) -> HttpResponse:
-    """Ask for the name, then for the end of one cluster; its operation is shown."""
+    """Confirm and delete one cluster, then redirect to the operation."""
     if request.method != "POST":
         return _render_page(admin, request, DeletionForm([cluster]))
     form = DeletionForm([cluster], request.POST)
@@ -84,7 +84,7 @@ def confirm_one(
 def confirm_many(
     admin: ModelAdmin, request: HttpRequest, queryset: QuerySet[Cluster]
 ) -> HttpResponse | None:
-    """The same for several; None leads back to the list, which tells each answer."""
+    """Confirm and delete several clusters. None means: return to the list."""
     clusters = list(queryset[: MAX_CLUSTERS_AT_ONCE + 1])
     if len(clusters) > MAX_CLUSTERS_AT_ONCE:
         message = _("Choose at most %(most)s clusters at a time.")

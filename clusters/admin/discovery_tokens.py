@@ -1,4 +1,4 @@
-"""Discovery tokens: who registered under them, and their end; to read."""
+"""Discovery token admin: view registrations and revoke tokens."""
 
 from django.contrib import admin
 from django.db.models import QuerySet
@@ -18,7 +18,7 @@ from clusters.models.roles import is_viewer
 
 @admin.register(DiscoveryToken)
 class DiscoveryTokenAdmin(ReadOnlyAdmin):
-    """One token, one cluster, one attempt."""
+    """Read-only admin for tokens, each valid for one attempt of one cluster."""
 
     list_display = (
         "what",
@@ -62,7 +62,7 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
         apply_to_each(request, queryset, apply)
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[DiscoveryToken]:
-        """A fresh token lets members register: not for those who may only look."""
+        """Hide unused tokens from viewers, since a token lets members register."""
         rows: QuerySet[DiscoveryToken] = super().get_queryset(request)
         return rows.exclude(state=TokenState.FRESH) if is_viewer(request.user) else rows
 
@@ -71,7 +71,7 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
 
     @admin.display(description=_("URL or token"), ordering="address")
     def what(self, token: DiscoveryToken) -> str:
-        """Its end, which tells it from others; the whole of it is wider than lists."""
+        """Return the last path segment; the full URL is too wide for the list."""
         return str(token).rpartition("/")[2]
 
     @admin.display(description=_("registered"))

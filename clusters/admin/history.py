@@ -1,4 +1,4 @@
-"""Steps and the log of all operations: history, to read."""
+"""Read-only admins for the steps and log events of all operations."""
 
 from django.contrib import admin
 from django.utils.translation import gettext_lazy as _

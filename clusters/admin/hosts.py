@@ -1,4 +1,4 @@
-"""Hosts: places that staff may add, change and, once empty, remove."""
+"""Host admin: add and edit hosts, and delete those without members."""
 
 import os
 from collections.abc import Iterable
@@ -34,10 +34,10 @@ from clusters.queries.words import translate_code
 
 
 class HostForm(forms.ModelForm):
-    """A Docker engine; processes of this machine are there from the start."""
+    """Form for a Docker host. The local process host always exists."""
 
     class Meta:
-        """The kind is no choice: only engines are added."""
+        """The kind is not a field, because only Docker hosts can be added."""
 
         model = Host
         fields: ClassVar[list[str]] = ["name", "address", "image_repository"]
@@ -45,7 +45,7 @@ class HostForm(forms.ModelForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         if self.instance.pk is None:
-            # Only the engine that is there from the start may be found by itself.
+            # Only the built-in Docker host may have its address auto-detected.
             self.fields["address"].help_text = gettext(
                 "unix:///PATH, tcp://HOST:PORT or ssh://USER@HOST, as for DOCKER_HOST."
             )
@@ -85,7 +85,7 @@ def _validate_address(address: str) -> str:
 
 @admin.register(Host)
 class HostAdmin(admin.ModelAdmin):
-    """Places where members run."""
+    """Admin for the hosts that run members."""
 
     form = HostForm
     list_display = ("name", "usable", "kind", "address", "member_count", "created_at")
@@ -112,7 +112,7 @@ class HostAdmin(admin.ModelAdmin):
     def get_readonly_fields(
         self, request: HttpRequest, obj: Host | None = None
     ) -> tuple[str, ...]:
-        """The name is written on everything made there."""
+        """Make the name read-only: it labels every resource created on the host."""
         return ("name", *self.display_fields) if obj else ()
 
     def save_model(
@@ -134,7 +134,7 @@ class HostAdmin(admin.ModelAdmin):
 
     @admin.action(description=_("Accept the new engine"))
     def accept_engine(self, request: HttpRequest, queryset: QuerySet[Host]) -> None:
-        """After another engine was found at the address of a host."""
+        """Accept a different Docker engine found at the host's address."""
 
         def apply(host: Host) -> str:
             accept_engine(get_actor(request), host.name)
@@ -143,12 +143,12 @@ class HostAdmin(admin.ModelAdmin):
 
         apply_to_each(request, queryset, apply)
 
-    # Removal
+    # Deletion
 
     def get_deleted_objects(
         self, objs: Iterable[Any], request: HttpRequest
     ) -> tuple[list[str], dict[str, int], set[str], list[str]]:
-        """What was last seen goes along; members stand in the way."""
+        """Let observations be deleted with the host, but treat members as protected."""
         hosts = list(objs)
         members = Member.objects.filter(host__in=hosts).select_related("cluster")
         protected = [
@@ -185,7 +185,7 @@ class HostAdmin(admin.ModelAdmin):
             messages.error(request, _HOST_IN_USE)
             return HttpResponseRedirect(request.get_full_path())
 
-    # The list
+    # List columns
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Host]:
         rows: QuerySet[Host] = super().get_queryset(request)

@@ -1,4 +1,4 @@
-"""Addresses of the panel's own pages, and links between rows of the admin site."""
+"""Links from the admin site to web UI pages and to other admin pages."""
 
 from django.contrib.admin.utils import quote
 from django.db.models import Model
@@ -13,7 +13,7 @@ def operation_url(operation_id: object) -> str:
 
 
 def row_link(row: Model | None, label: object = "") -> SafeString | str:
-    """A link to a row's own page in the admin site; a dash when there is no row."""
+    """Return a link to the row's admin page, or a dash if there is no row."""
     if row is None:
         return "-"
     url = reverse(f"admin:{_admin_url_prefix(type(row))}_change", args=[quote(row.pk)])
@@ -21,7 +21,7 @@ def row_link(row: Model | None, label: object = "") -> SafeString | str:
 
 
 def list_link(model: type[Model], label: object, **filters: str | int) -> SafeString:
-    """A link to a filtered list in the admin site."""
+    """Return a link to a filtered admin list."""
     url = reverse(f"admin:{_admin_url_prefix(model)}_changelist")
     return format_html('<a href="{}?{}">{}</a>', url, urlencode(filters), label)
 

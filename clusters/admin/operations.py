@@ -1,4 +1,4 @@
-"""Operations: how far each is, and what may be asked of it."""
+"""Operation admin: view progress, and retry, pause, resume or cancel."""
 
 from typing import ClassVar
 
@@ -74,7 +74,7 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
 
 @admin.register(Operation)
 class OperationAdmin(ReadOnlyAdmin):
-    """What was asked, by whom, how far it is or how it ended."""
+    """Read-only admin showing each operation's request, progress and result."""
 
     list_display = (
         "what",
@@ -247,5 +247,5 @@ def _check_permission(request: HttpRequest, operation: Operation) -> None:
 
 
 def _permission(kind: str) -> str:
-    """Who may ask for a kind of operation may also cancel it, or ask for it again."""
+    """Return the permission to request, cancel or retry this kind of operation."""
     return f"clusters.{OPERATIONS[kind].permission}_cluster"

@@ -1,4 +1,4 @@
-"""Places that keep copies of snapshots: how they are, and to go there now."""
+"""Backup destination admin: view their status and trigger a sync."""
 
 from django.contrib import admin
 from django.db.models import QuerySet
@@ -14,7 +14,7 @@ from clusters.models import Place
 
 @admin.register(Place)
 class DestinationAdmin(ReadOnlyAdmin):
-    """They are added and removed on the panel's own pages."""
+    """Read-only admin; destinations are added and removed in the web UI."""
 
     list_display = ("name", "address", "is_encrypted", "looked_at", "why")
     fields = (

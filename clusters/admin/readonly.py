@@ -1,4 +1,4 @@
-"""Rows that a person may read and nobody may change by hand."""
+"""Base classes, filters and formatters for read-only admin pages."""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
@@ -19,7 +19,7 @@ from clusters.queries.words import translate_code
 
 
 class ReadOnlyMixin:
-    """For an admin or an inline: whoever may view may look, and that is all."""
+    """Denies add, change and delete on a model admin or an inline."""
 
     def has_add_permission(
         self, request: HttpRequest, obj: Model | None = None
@@ -38,14 +38,14 @@ class ReadOnlyMixin:
 
 
 class ReadOnlyAdmin(ReadOnlyMixin, admin.ModelAdmin):
-    """An admin that only shows."""
+    """A model admin that only displays rows."""
 
     list_per_page = 50
     show_full_result_count = False
 
 
 class StatusFilter(admin.SimpleListFilter):
-    """By what was last seen; offers what there is of this kind of row."""
+    """Filter by last observed status, listing only the statuses that occur."""
 
     title = _("status")
     parameter_name = "status"
@@ -64,7 +64,7 @@ class StatusFilter(admin.SimpleListFilter):
 
 
 class ValuesFilter(admin.AllValuesFieldListFilter):
-    """By the values that there are. An empty one has a word too: its link needs one."""
+    """Filter by existing values; an empty value gets a label so its link has text."""
 
     def choices(self, changelist: Any) -> Iterator[Any]:
         for choice in super().choices(changelist):
@@ -73,7 +73,7 @@ class ValuesFilter(admin.AllValuesFieldListFilter):
 
 
 def format_status(row: Model) -> str:
-    """What was last seen of a row."""
+    """Return the label of the row's last observed status."""
     observation = getattr(row, "observation", None)
     return _status_label(observation.status) if observation else "-"
 
@@ -83,7 +83,7 @@ def _status_label(status: str) -> str:
 
 
 def format_time(at: datetime) -> str:
-    """A time to the second, as logs have it."""
+    """Format a time to the second, as in logs."""
     return date_format(at, "Y-m-d H:i:s")
 
 
@@ -98,12 +98,12 @@ def format_stored_text(text: Mapping[str, Any] | None) -> str:
     return translate_stored(text) or "-"
 
 
-# It can be long, and is then read by keyboard too.
+# Long content scrolls; tabindex lets keyboard users scroll it too.
 _SCROLLABLE_PRE = '<pre tabindex="0">{}</pre>'
 
 
 def format_json(value: object) -> SafeString | str:
-    """Stored data as indented JSON."""
+    """Format stored data as indented JSON."""
     if not value:
         return "-"
     text = json.dumps(value, indent=2, ensure_ascii=False, sort_keys=True)
@@ -111,7 +111,7 @@ def format_json(value: object) -> SafeString | str:
 
 
 def format_lines(lines: Sequence[str]) -> SafeString | str:
-    """Lines that came from outside, as they are."""
+    """Format external output verbatim in a scrollable block."""
     if not lines:
         return "-"
     return format_html(_SCROLLABLE_PRE, "\n".join(map(str, lines)))

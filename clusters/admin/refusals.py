@@ -1,4 +1,4 @@
-"""What the desk refused, shown at the fields of the form that asked."""
+"""Show errors raised by actions on the fields of admin forms."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, cast
@@ -13,7 +13,7 @@ from clusters.queries.texts import translate
 
 
 class ActionModelAdmin(admin.ModelAdmin):
-    """An admin whose rows the desk writes."""
+    """A model admin whose rows are written by actions."""
 
     def changeform_view(
         self,
@@ -22,7 +22,7 @@ class ActionModelAdmin(admin.ModelAdmin):
         form_url: str = "",
         extra_context: dict[str, Any] | None = None,
     ) -> HttpResponse:
-        """When the desk refuses, nothing was written: the same form comes again."""
+        """Show the form again with the error if the action fails; nothing was saved."""
         try:
             return super().changeform_view(request, object_id, form_url, extra_context)
         except PanelError as error:
@@ -31,7 +31,7 @@ class ActionModelAdmin(admin.ModelAdmin):
 
 
 def form_with_error(form: type[forms.ModelForm], request: HttpRequest) -> type[Any]:
-    """The form, which knows what the desk said to it before."""
+    """Return a subclass of the form that carries the request's action error."""
     error = getattr(request, "refusal", None)
     return type(form.__name__, (form,), {"refusal": error})
 
@@ -41,9 +41,9 @@ def add_action_errors(
     error: PanelError | None,
     prefixes: Mapping[str, str] | None = None,
 ) -> None:
-    """Each complaint of the desk at its field; otherwise above all of them.
+    """Add each problem to its field, or else as a non-field error.
 
-    `prefixes` says how the form names the fields within another field.
+    `prefixes` maps prefixes of nested field names to those that the form uses.
     """
     for field, message in _field_errors(error):
         name = field

@@ -1,4 +1,4 @@
-"""What the admin site lets a user do who may only look."""
+"""Restrict viewers to view permissions in the admin site."""
 
 from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
 from django.core.exceptions import PermissionDenied
@@ -7,13 +7,13 @@ from clusters.models.roles import is_viewer
 
 
 class ViewerBackend:
-    """Stands before Django's own backend and takes away all that changes something.
+    """Auth backend that denies viewers every permission except `view_*`.
 
-    Nobody logs in by it, and it has no users: it only answers for permissions.
+    It runs before Django's own backend, authenticates nobody and has no users.
     """
 
     def authenticate(self, request: object) -> None:
-        """Takes no credentials, so that Django asks the next backend."""
+        """Accept no credentials, so that Django tries the next backend."""
 
     def has_perm(
         self,

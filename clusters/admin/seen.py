@@ -1,4 +1,4 @@
-"""What was seen and what is lent: members, observations, checks, ports; to read."""
+"""Read-only admins for members, observations, checks, ports and installation."""
 
 from django.contrib import admin
 from django.db.models import QuerySet
@@ -21,14 +21,14 @@ from clusters.queries.words import translate_code
 
 
 class ObservationStatusFilter(StatusFilter):
-    """The same, for what was seen itself."""
+    """Status filter for the observations themselves."""
 
     path = "status"
 
 
 @admin.register(Member)
 class MemberAdmin(ReadOnlyAdmin):
-    """Members as asked, with what was last seen of them."""
+    """Members as defined, with their last observed status."""
 
     list_display = (
         "name",
@@ -81,7 +81,7 @@ class MemberAdmin(ReadOnlyAdmin):
 
 @admin.register(Observation)
 class ObservationAdmin(ReadOnlyAdmin):
-    """The latest look at each cluster, member, host and discovery store."""
+    """The latest health check of each cluster, member, host and discovery store."""
 
     list_display = ("subject", "seen_as", "since", "seen_at")
     list_filter = (ObservationStatusFilter,)
@@ -121,7 +121,7 @@ class ObservationAdmin(ReadOnlyAdmin):
 
 @admin.register(Check)
 class CheckAdmin(ReadOnlyAdmin):
-    """Looks outside before anything was decided; they expire."""
+    """Preflight checks of hosts, run before a cluster is created. They expire."""
 
     list_display = ("id", "of", "state", "actor", "created_at", "expires_at")
     list_filter = ("state",)
@@ -159,7 +159,7 @@ class CheckAdmin(ReadOnlyAdmin):
 
 @admin.register(PortLease)
 class PortLeaseAdmin(ReadOnlyAdmin):
-    """Which port of which host is lent to which member."""
+    """The ports allocated to members on each host."""
 
     list_display = ("port", "on_host", "to_member", "of_cluster")
     list_filter = ("host",)
@@ -185,6 +185,6 @@ class PortLeaseAdmin(ReadOnlyAdmin):
 
 @admin.register(Installation)
 class InstallationAdmin(ReadOnlyAdmin):
-    """The mark of this panel on everything it makes."""
+    """The installation ID that labels every resource this panel creates."""
 
     fields = ("id",)

@@ -1,4 +1,4 @@
-"""Snapshots: what each is worth, to keep, to download and to delete."""
+"""Snapshot admin: view, pin, verify, download and delete snapshots."""
 
 from django.contrib import admin
 from django.contrib.admin.views.main import ChangeList
@@ -22,7 +22,7 @@ from clusters.queries.texts import translate
 
 @admin.register(Snapshot)
 class SnapshotAdmin(ReadOnlyAdmin):
-    """The index of the folder; its files are changed by the panel's worker."""
+    """Admin for the snapshot index. Only the worker changes the files."""
 
     list_display = (
         "taken",

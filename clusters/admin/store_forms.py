@@ -1,4 +1,4 @@
-"""The forms of a discovery store: the request for one, and its end."""
+"""Admin forms to create, change and delete a discovery store."""
 
 import uuid
 from typing import Any, ClassVar
@@ -25,7 +25,7 @@ from clusters.forms import request_fields
 from clusters.models import Store
 from clusters.queries.texts import translate
 
-# `key` is what makes a request one, at each other form.
+# The client key is renamed because other forms use `key` as the idempotency key.
 _CLIENT_KEY_FIELD = "secret_key"
 MANAGED_FIELD_NAMES = tuple(MANAGED_STORE_FIELDS)
 EXTERNAL_FIELD_NAMES = (
@@ -35,7 +35,7 @@ EXTERNAL_FIELD_NAMES = (
 
 
 class PemTextarea(forms.Textarea):
-    """A text that goes in and never comes back, also when the form does."""
+    """A write-only text area: its value is never rendered, even after an error."""
 
     def get_context(self, name: str, value: Any, attrs: Any) -> dict[str, Any]:
         return super().get_context(name, None, attrs)
@@ -53,14 +53,14 @@ class PemTextarea(forms.Textarea):
 
 
 class StoreForm(forms.ModelForm):
-    """One that the panel runs on a host, or one that is there at an address."""
+    """Form to create a managed store on a host or register an external one."""
 
     refusal: ClassVar[PanelError | None] = None
 
     once = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
     class Meta:
-        """A row of this model comes out of it, written by the desk."""
+        """No model fields: the action creates the row."""
 
         model = Store
         fields: ClassVar[list[str]] = []
@@ -90,7 +90,7 @@ class StoreForm(forms.ModelForm):
         )
 
     def _post_clean(self) -> None:
-        """Not the model: what is wrong is said once, by the desk."""
+        """Skip model validation so that the action reports each problem once."""
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
@@ -131,12 +131,12 @@ _MIXED = _(
 
 
 class AnonymousAccessForm(forms.ModelForm):
-    """All that may change of a store."""
+    """Form for a store's only editable setting, anonymous access."""
 
     refusal: ClassVar[PanelError | None] = None
 
     class Meta:
-        """Everything else stands there read-only."""
+        """All other fields are read-only."""
 
         model = Store
         fields: ClassVar[list[str]] = ["anonymous"]
@@ -148,7 +148,7 @@ class AnonymousAccessForm(forms.ModelForm):
 
 
 class StoreDeleteForm(forms.Form):
-    """The name of a store, typed once more. The desk judges it."""
+    """Deletion confirmation: the store's name, validated by the action."""
 
     confirm = forms.CharField(
         required=False,

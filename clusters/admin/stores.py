@@ -1,4 +1,4 @@
-"""Discovery stores in the admin site: asked for, opened and let go by the desk."""
+"""Discovery store admin: create, change and delete stores through actions."""
 
 from typing import Any, cast
 
@@ -55,7 +55,7 @@ _READONLY_FIELDS = (
 
 @admin.register(Store)
 class StoreAdmin(ActionModelAdmin):
-    """Where members of clusters register to find one another."""
+    """Admin for the stores where members register to discover each other."""
 
     list_display = ("name", "status", "protocol", "of_cluster", "anonymous", "created")
     list_filter = (StatusFilter, "protocol", "anonymous")
@@ -125,7 +125,7 @@ class StoreAdmin(ActionModelAdmin):
             return super().response_add(request, obj, post_url_continue)
         return HttpResponseRedirect(operation_url(operation.pk))
 
-    # The end of a store
+    # Deletion
 
     def delete_view(
         self,
@@ -150,7 +150,7 @@ class StoreAdmin(ActionModelAdmin):
 
     def _delete(self, request: HttpRequest, store: Store, confirm: str) -> HttpResponse:
         deleted, name = Store.objects.filter(pk=store.pk), store.name
-        len(deleted)  # read now: afterwards it may be gone
+        len(deleted)  # load before it is deleted
         operation = actions.delete_store(get_actor(request), name, confirm=confirm)
         self.log_deletions(request, deleted)
         if operation is not None:
@@ -176,7 +176,7 @@ class StoreAdmin(ActionModelAdmin):
         template = "admin/clusters/store/delete.html"
         return TemplateResponse(request, template, context)
 
-    # Should Django ever find another way here, the desk refuses: no name was typed.
+    # Safeguard: if Django ever calls these, the action rejects the empty confirmation.
     def delete_model(self, request: HttpRequest, obj: Store) -> None:
         actions.delete_store(get_actor(request), obj.name, confirm="")
 
@@ -189,7 +189,7 @@ class StoreAdmin(ActionModelAdmin):
         available.pop("delete_selected", None)
         return available
 
-    # What else may be asked
+    # Other actions
 
     @admin.action(permissions=["view"], description=_("Check now"))
     def look(self, request: HttpRequest, queryset: QuerySet[Store]) -> None:
@@ -199,7 +199,7 @@ class StoreAdmin(ActionModelAdmin):
 
         apply_to_each(request, queryset, apply)
 
-    # The list
+    # List columns
 
     @admin.display(description=_("run by the panel"), ordering="cluster__name")
     def of_cluster(self, store: Store) -> str:

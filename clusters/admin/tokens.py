@@ -1,4 +1,4 @@
-"""Tokens of programs: made, shown once, and revoked."""
+"""API token admin: create a token, show it once, and revoke it."""
 
 from datetime import timedelta
 from typing import Any, ClassVar, cast
@@ -22,7 +22,7 @@ _PREFIX_LENGTH = 10
 
 
 class TokenForm(forms.ModelForm):
-    """Whose token, what it is called, and for how long it is good."""
+    """Form for a new token's owner, name and lifetime."""
 
     days = DurationField(
         unit=DAY,
@@ -34,7 +34,7 @@ class TokenForm(forms.ModelForm):
     )
 
     class Meta:
-        """The rest is made by the desk."""
+        """The action fills in the remaining fields."""
 
         model = ApiToken
         fields: ClassVar[list[str]] = ["user", "name"]
@@ -42,7 +42,7 @@ class TokenForm(forms.ModelForm):
 
 @admin.register(ApiToken)
 class ApiTokenAdmin(admin.ModelAdmin):
-    """A token is never changed: delete it and make another."""
+    """Admin for API tokens. They cannot be edited, only deleted and recreated."""
 
     form = TokenForm
     list_display = ("name", "user", "begins", "created", "expiry", "last_used")
@@ -60,7 +60,7 @@ class ApiTokenAdmin(admin.ModelAdmin):
     def formfield_for_foreignkey(
         self, db_field: Any, request: HttpRequest, **kwargs: Any
     ) -> Any:
-        """Nobody makes a token of somebody with more rights."""
+        """Allow only superusers to create tokens for others, to prevent escalation."""
         users = get_user_model().objects.filter(is_active=True)
         if not request.user.is_superuser:
             users = users.filter(username=request.user.get_username())
@@ -86,7 +86,7 @@ class ApiTokenAdmin(admin.ModelAdmin):
     def response_add(
         self, request: HttpRequest, obj: ApiToken, post_url_continue: str | None = None
     ) -> HttpResponse:
-        """Not a redirect: the token is nowhere but in this answer."""
+        """Render the token instead of redirecting: it exists only in this response."""
         context = {
             **self.admin_site.each_context(request),
             "title": _("New token"),

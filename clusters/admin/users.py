@@ -1,4 +1,4 @@
-"""Users in the admin site: Django's own form, with the panel's roles."""
+"""User admin: Django's user forms extended with the panel's roles."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -34,19 +34,19 @@ def _role_field() -> forms.BooleanField:
 
 
 class NewUserForm(AdminUserCreationForm):
-    """A user who may do all that there is, unless the box is ticked."""
+    """Form for a new user, who is unrestricted unless marked as a viewer."""
 
     only_looks = _role_field()
 
 
 class UserForm(UserChangeForm):
-    """Refuses what would leave nobody who can manage users."""
+    """User form that rejects changes leaving nobody able to manage users."""
 
     only_looks = _role_field()
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        if "only_looks" in self.fields:  # not for those who may only view
+        if "only_looks" in self.fields:  # absent on the read-only form
             self.fields["only_looks"].initial = is_viewer(self.instance)
 
     def clean(self) -> dict[str, Any]:
@@ -71,25 +71,25 @@ admin.site.unregister(Group)
 
 @admin.register(Group)
 class PanelGroupAdmin(GroupAdmin):
-    """Django's groups."""
+    """Django's group admin with plain select widgets."""
 
     filter_horizontal = ()
 
 
 @admin.register(User)
 class PanelUserAdmin(UserAdmin):
-    """Django's users, who also have a role."""
+    """Django's user admin with the panel's role added."""
 
     form = UserForm
     add_form = NewUserForm
     list_display = ("username", "role", "is_active", "is_staff", "last_login")
     list_select_related = ("restriction",)
-    # Django's lists to pick from can not be used with a screen reader.
+    # Django's two-pane selector does not work with screen readers.
     filter_horizontal = ()
     readonly_fields = ("last_login", "date_joined")
 
     def get_fieldsets(self, request: HttpRequest, obj: User | None = None) -> Any:
-        """The role stands before what is more than it."""
+        """Insert the viewer field before the fields that grant further rights."""
         return [
             (title, {**shown, "fields": tuple(_with_role(shown["fields"]))})
             for title, shown in super().get_fieldsets(request, obj)
@@ -109,7 +109,7 @@ class PanelUserAdmin(UserAdmin):
     def get_deleted_objects(
         self, objs: Iterable[Any], request: HttpRequest
     ) -> tuple[Any, Any, Any, list[str]]:
-        """The last superuser who can log in stays."""
+        """Protect the last superuser who can log in."""
         users = list(objs)
         found = super().get_deleted_objects(users, request)
         deleted, counts, perms_needed, protected = found
@@ -120,7 +120,7 @@ class PanelUserAdmin(UserAdmin):
 
     @admin.display(description=_("Read-only (Viewer)"), boolean=True)
     def only_looks(self, user: User) -> bool:
-        """What those see who may not change it."""
+        """Show the viewer flag on the read-only form."""
         return is_viewer(user)
 
     @admin.display(description=_("role"))

@@ -1,1 +1,1 @@
-"""REST for programs: translate requests into actions and views into JSON."""
+"""REST API: maps requests to actions and serializes query results as JSON."""

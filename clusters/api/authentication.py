@@ -1,4 +1,4 @@
-"""Who calls: a program with a bearer token, or a browser with its session."""
+"""API authentication by bearer token or browser session."""
 
 import logging
 import re
@@ -28,21 +28,24 @@ _TOKEN = re.compile(rb"[A-Za-z0-9_]{1,200}")
 
 
 class BearerAuthentication(TokenAuthentication):  # type: ignore[misc]  # untyped
-    """A token in the Authorization header; nowhere else is one looked for."""
+    """Token authentication that reads only the Authorization header."""
 
     def authenticate_credentials(self, token: bytes) -> Any:
-        if not _TOKEN.fullmatch(token):  # never reaches the database
+        if not _TOKEN.fullmatch(token):  # reject without a query
             raise exceptions.AuthenticationFailed(_("Invalid token."))
         user, found = super().authenticate_credentials(token)
         try:
             found.note_use()
-        except OperationalError as error:  # no reason to refuse who may come in
+        except OperationalError as error:  # must not block a valid token
             log.warning("The use of a token was not noted: %s", error)
         return user, found
 
     def _cleanup_token(self, auth_token: ApiToken) -> bool:
-        """Whether it has expired. Knox would read all tokens of its user for each
-        request, to remove the old ones; once a minute will do."""
+        """Return whether the token has expired, cleaning up at most once a minute.
+
+        Knox would read all of the user's tokens on every request to delete expired
+        ones.
+        """
         if auth_token.was_noted:
             expiry = auth_token.expiry
             return expiry is not None and expiry < timezone.now()
@@ -50,7 +53,7 @@ class BearerAuthentication(TokenAuthentication):  # type: ignore[misc]  # untype
 
 
 class StreamAccess:
-    """What a request was let in by, to ask later whether that still holds."""
+    """The token or session of a request, kept so that it can be rechecked later."""
 
     def __init__(self, request: Request) -> None:
         self._token: ApiToken | None = (
@@ -59,7 +62,7 @@ class StreamAccess:
         self._session_key = request.session.session_key
 
     def is_valid(self) -> bool:
-        """Is the user active, and the token or the session alive?"""
+        """Return whether the user is active and the token or session still valid."""
         if self._token is not None:
             unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
             rows = ApiToken.objects.filter(unexpired, pk=self._token.pk)
@@ -67,8 +70,8 @@ class StreamAccess:
         return self._session_is_valid()
 
     def _session_is_valid(self) -> bool:
-        # Not `get_user`: it may give the session a new key, of which the browser
-        # would not hear on a stream.
+        # Avoid `get_user`: it may rotate the session key, and a stream cannot send the
+        # new cookie to the browser.
         session = SessionStore(self._session_key).load()
         users = get_user_model().objects
         pk = session.get(SESSION_KEY, 0)
@@ -79,6 +82,6 @@ class StreamAccess:
 
 
 def _session_hash_matches(user: AbstractBaseUser, session_hash: str) -> bool:
-    """Was the session made with the password of today?"""
+    """Return whether the session was created with the user's current password."""
     hashes = (user.get_session_auth_hash(), *user.get_session_auth_fallback_hash())
     return any(constant_time_compare(session_hash, each) for each in hashes)

@@ -1,4 +1,4 @@
-"""What all views of the REST interface share."""
+"""Base view and helpers shared by all API views."""
 
 import re
 import uuid
@@ -27,14 +27,14 @@ _REQUEST_ID = re.compile(r"[A-Za-z0-9._-]{1,64}")
 
 
 class ApiView(APIView):
-    """JSON in, JSON out; login or token; every answer has a request ID."""
+    """Base JSON view: requires a session or token and adds a request ID."""
 
     authentication_classes = (BearerAuthentication, SessionAuthentication)
     permission_classes: tuple[type[BasePermission], ...] = (IsAuthenticated,)
     parser_classes: tuple[type[BaseParser], ...] = (JsonParser,)
     renderer_classes: tuple[type[BaseRenderer], ...] = (JSONRenderer,)
     http_method_names: tuple[str, ...] = ("get", "head", "post", "patch", "delete")
-    # A problem is JSON, whatever else the client would take.
+    # Errors are always JSON, whatever the client accepts.
     problem_renderer: type[BaseRenderer] = JSONRenderer
     schema = PanelSchema()
     request_id = ""
@@ -45,7 +45,7 @@ class ApiView(APIView):
         self.request_id = given if _REQUEST_ID.fullmatch(given) else uuid.uuid4().hex
 
     def get_throttles(self) -> list[Any]:
-        """Who only looks at plans is not kept from changing something."""
+        """Throttle dry runs separately so that previews do not block real changes."""
         if self.request.method in READ_METHODS:
             return []
         return [CheckThrottle() if "dry_run" in self.request.GET else ChangeThrottle()]
@@ -60,12 +60,12 @@ class ApiView(APIView):
         return super().finalize_response(request, response, *args, **kwargs)
 
     def get_actor(self, key: str = "") -> Actor:
-        user = cast(User, self.request.user)  # the permission class saw to it
+        user = cast(User, self.request.user)  # ensured by IsAuthenticated
         return Actor(user=user, via=Via.REST, key=key)
 
 
 def parse_query(request: Request, query: type[StrictSerializer]) -> dict[str, Any]:
-    """The parameters after the question mark, all of them known."""
+    """Validate and return the query parameters, rejecting unknown ones."""
     parameters = query(data=request.query_params.dict())
     parameters.is_valid(raise_exception=True)
     return dict(parameters.validated_data)
@@ -74,7 +74,7 @@ def parse_query(request: Request, query: type[StrictSerializer]) -> dict[str, An
 def page_response(
     request: Request, results: list[dict[str, Any]], **cursor: str | int | None
 ) -> Response:
-    """One page of a list, and the address of the next one."""
+    """Return one page of results with the URL of the next page."""
     ((name, last),) = cursor.items()
     next_url = None
     if last is not None:

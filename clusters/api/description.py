@@ -1,4 +1,4 @@
-"""The interface's description: for programs, and the same as a page for people."""
+"""Views that serve the OpenAPI schema and render it as an HTML page."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -19,7 +19,7 @@ from clusters.core.old_names import OLD_ROUTES
 
 @extend_schema(exclude=True)
 class Schema(ApiView):
-    """OpenAPI, as JSON or YAML."""
+    """The OpenAPI schema, as JSON or YAML."""
 
     renderer_classes = (OpenApiJsonRenderer, JSONRenderer, OpenApiYamlRenderer2)
 
@@ -29,7 +29,7 @@ class Schema(ApiView):
 
 @extend_schema(exclude=True)
 class Docs(ApiView):
-    """A page to read."""
+    """The API reference as an HTML page."""
 
     renderer_classes = (TemplateHTMLRenderer,)
 
@@ -43,7 +43,7 @@ class Docs(ApiView):
         return Response(context, template_name="api/docs.html")
 
     def handle_exception(self, exc: Exception) -> Any:
-        """A person is sent to the login page."""
+        """Redirect unauthenticated users to the login page."""
         if isinstance(exc, exceptions.NotAuthenticated):
             return redirect_to_login(self.request.get_full_path())
         return super().handle_exception(exc)
@@ -62,7 +62,7 @@ class FieldRow:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Component:
-    """A body, or what is in an answer."""
+    """A named schema of a request or response body."""
 
     name: str
     text: str
@@ -71,7 +71,7 @@ class Component:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ResponseRow:
-    """One status that a call may answer."""
+    """One status that an endpoint can return."""
 
     status: str
     text: str
@@ -80,13 +80,13 @@ class ResponseRow:
 
     @property
     def is_shape(self) -> bool:
-        """Not one of JSON's own types."""
+        """Return whether the type is a named component rather than a JSON type."""
         return self.kind[:1].isupper()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Endpoint:
-    """One method of one address."""
+    """One HTTP method on one path."""
 
     name: str
     method: str
@@ -129,7 +129,7 @@ def _endpoint(path: str, method: str, operation: Mapping[str, Any]) -> Endpoint:
 
 
 def _body_type(media: str, schema: Mapping[str, Any]) -> str:
-    """The name of its shape; a file has none but its media type."""
+    """Return the body's component name, or the media type for a file."""
     return media if schema.get("format") == "binary" else _type_name(schema)
 
 
@@ -138,7 +138,7 @@ def _is_problem(status: str) -> bool:
 
 
 def _error_row(responses: Mapping[str, Any]) -> ResponseRow:
-    """All of a call in one line: they differ in nothing but their status."""
+    """Merge an endpoint's error responses, which differ only in status."""
     found = [status for status in responses if _is_problem(status)]
     ((media_type, content),) = responses[found[0]]["content"].items()
     return ResponseRow(
@@ -191,7 +191,7 @@ def list_components(description: Mapping[str, Any]) -> Iterator[Component]:
 
 
 def _type_name(schema: Mapping[str, Any]) -> str:
-    """A type in words: the name of a shape, or one of JSON's."""
+    """Format a type as a component name or a JSON type."""
     match schema:
         case {"$ref": reference}:
             alternatives = [reference.rsplit("/", 1)[-1]]

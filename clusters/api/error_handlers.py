@@ -1,4 +1,4 @@
-"""Problems before a view is reached: a wrong host name, a session not to be read."""
+"""Handlers for errors outside views, such as a bad host or unreadable session."""
 
 import sys
 import uuid
@@ -10,13 +10,13 @@ from django.views import defaults
 from clusters.api.errors import CONTENT_TYPE, ProblemDetails, to_problem
 
 API_ROOT = "/api/"
-# The public service's call, which is answered in plain text.
+# `/new` mimics the public discovery service, which responds in plain text.
 PLAIN_TEXT = "text/plain; charset=utf-8"
 NEW_TOKEN_PATHS = ("/new", "/new/")
 
 
 def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
-    """Django's own page for people, a problem for programs."""
+    """Return a 400: problem JSON for the API, plain text for `/new`, else HTML."""
     detail = gettext("The request is malformed.")
     if request.path_info in NEW_TOKEN_PATHS:
         return HttpResponse(f"{detail}\n", status=400, content_type=PLAIN_TEXT)
@@ -28,7 +28,7 @@ def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
 
 
 def server_error(request: HttpRequest) -> HttpResponse:
-    """The same when the panel or its database failed."""
+    """Return problem JSON for an API server error, else Django's error page."""
     if not request.path_info.startswith(API_ROOT):
         return defaults.server_error(request)
     error = sys.exc_info()[1]

@@ -1,4 +1,4 @@
-"""Map every error to an answer (RFC 9457), in one place."""
+"""Map every exception to an RFC 9457 problem response."""
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -28,7 +28,7 @@ CONTENT_TYPE = "application/problem+json"
 RETRY_SECONDS = 2
 MAX_NAME_LENGTH = 100
 MAX_FIELDS = 50
-# As SQLite says it, and as PostgreSQL passes on what its system says.
+# Disk-full messages from SQLite, and the OS message that PostgreSQL passes on.
 _DISK_FULL = ("disk is full", "disk I/O error", "No space left on device")
 _NON_FIELD_KEYS = ("", api_settings.NON_FIELD_ERRORS_KEY)
 
@@ -39,7 +39,7 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ProblemDetails:
-    """What went wrong: status and code for programs, sentences for people."""
+    """An API error: status and code for programs, messages for people."""
 
     status: int
     code: str
@@ -64,7 +64,7 @@ class ProblemDetails:
 
 
 def handle(error: Exception, context: dict[str, Any]) -> Response:
-    """Answer an error. Only a fault of the panel itself reaches the log whole."""
+    """Return the problem response. Only internal errors log a traceback."""
     request_id = getattr(context.get("view"), "request_id", "")
     problem = to_problem(error)
     if problem.status == HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -96,7 +96,7 @@ def _spec_error(error: SpecError) -> ProblemDetails:
 
 
 def group_by_field(problems: Iterable[FieldProblem]) -> Errors:
-    """What is wrong with a request, at its fields."""
+    """Group validation problems by field name."""
     errors: Errors = {}
     for problem in problems:
         errors.setdefault(problem.field[:MAX_NAME_LENGTH], []).append(
@@ -119,7 +119,7 @@ def _validation_error(error: exceptions.ValidationError) -> ProblemDetails:
 
 
 def _flatten(found: Any, path: str = "") -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Each problem with its field; fields inside fields are joined by dots."""
+    """Yield each problem with its field, joining nested field names with dots."""
     if isinstance(found, Sequence):
         for each in found:
             yield from _flatten(each, path)
@@ -182,7 +182,7 @@ def _from_panel_error(
 
 
 def _api_exception(error: exceptions.APIException) -> ProblemDetails:
-    """What the framework refused: method, media type, login, rate and the like."""
+    """Convert a DRF error: method, media type, authentication, rate limit, etc."""
     headers = {}
     if auth_header := getattr(error, "auth_header", None):
         headers["WWW-Authenticate"] = auth_header
@@ -213,7 +213,7 @@ def _too_large(_: Exception) -> ProblemDetails:
 
 
 def _incomplete_body(_: Exception) -> ProblemDetails:
-    """Nobody hears it, and it is no fault of the panel."""
+    """Treat a dropped connection as a client error; nobody reads the response."""
     return ProblemDetails(
         status=400,
         code="body_incomplete",
@@ -239,7 +239,7 @@ def _database_unavailable(error: Exception) -> ProblemDetails:
     )
 
 
-# The first kind that fits answers.
+# The first matching exception type wins.
 _CONVERTERS: tuple[tuple[type[Exception], Callable[[Any], ProblemDetails]], ...] = (
     (SpecError, _spec_error),
     (ConflictError, _conflict),

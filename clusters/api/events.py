@@ -1,4 +1,4 @@
-"""The log of an operation: a page of it, or a stream."""
+"""The operation log endpoint, served as pages or as an event stream."""
 
 import uuid
 from typing import Any
@@ -27,7 +27,7 @@ EVENT_STREAM = "text/event-stream"
 
 
 class EventStreamRenderer(BaseRenderer):
-    """Stands for the stream when the client says what it accepts."""
+    """Placeholder that lets content negotiation accept `text/event-stream`."""
 
     media_type = EVENT_STREAM
     format = "event-stream"
@@ -67,7 +67,7 @@ class Events(ApiView):
     )
     def get(self, request: Request, operation_id: uuid.UUID) -> HttpResponseBase:
         query = parse_query(request, EventsQuery)
-        queries.operation_progress(operation_id)  # is there such an operation?
+        queries.operation_progress(operation_id)  # raises if it is missing
         if request.accepted_renderer.media_type == EVENT_STREAM:
             return self._stream(request, operation_id, query["after"])
         limit = query["limit"]
@@ -83,7 +83,7 @@ class Events(ApiView):
         if LISTENER.count >= MAX_STREAMS:
             raise exceptions.Throttled(wait=10)
         after = _last_event_id(request, after)
-        # What a proxy might do to a stream: keep it, compress it, hold it back.
+        # Stop proxies from caching, compressing or buffering the stream.
         headers = {
             "Cache-Control": "no-store, no-transform",
             "X-Accel-Buffering": "no",
@@ -97,7 +97,7 @@ class Events(ApiView):
 
 
 def _last_event_id(request: Request, after: int) -> int:
-    """The number of the last line that the client has."""
+    """Return the number of the last line that the client has received."""
     given = request.headers.get("Last-Event-ID")
     if not given:
         return after

@@ -1,4 +1,4 @@
-"""Fields that take JSON as it is: only units are parsed, nothing is ignored."""
+"""Strict serializer fields: no type coercion except units, no unknown fields."""
 
 import difflib
 from collections.abc import Mapping
@@ -21,7 +21,7 @@ MAX_LABEL_LENGTH = 2000
 
 
 class StrictSerializer(serializers.Serializer[Any]):
-    """A body or a query of which every field is known."""
+    """A request body or query that rejects unknown fields."""
 
     def to_internal_value(self, data: Any) -> Any:
         errors: dict[Any, Any] = {}
@@ -49,7 +49,7 @@ class StrictSerializer(serializers.Serializer[Any]):
 
 
 class StrictCharField(serializers.CharField):
-    """A JSON string, taken as it is."""
+    """A JSON string, neither coerced nor trimmed."""
 
     default_error_messages: ClassVar = {"invalid": _("Use a string.")}
 
@@ -64,7 +64,7 @@ class StrictCharField(serializers.CharField):
 
 
 class StrictIntegerField(serializers.IntegerField):
-    """A JSON integer: not a string, not a fraction, not true."""
+    """A JSON integer; strings, fractions and booleans are rejected."""
 
     default_error_messages: ClassVar = {
         "invalid": _("Use a whole number, without quotes.")
@@ -77,7 +77,7 @@ class StrictIntegerField(serializers.IntegerField):
 
 
 class StrictBooleanField(serializers.BooleanField):
-    """JSON's true or false."""
+    """A JSON boolean; other types are rejected."""
 
     default_error_messages: ClassVar = {
         "invalid": _("Use true or false, without quotes.")
@@ -125,7 +125,7 @@ class OptionValueField(serializers.Field[Any, Any, Any, Any]):
 
 
 class OptionsField(serializers.DictField):
-    """etcd options, with names and values in any spelling of `core.option_input`."""
+    """etcd options, with names and values normalized from any accepted spelling."""
 
     default_error_messages: ClassVar = {
         "option_twice": _("{name} is given twice, with different values.")
@@ -143,7 +143,7 @@ class OptionsField(serializers.DictField):
 
 @extend_schema_field({"type": ["integer", "string"]})
 class UnitDurationField(StrictIntegerField):
-    """A JSON integer that counts `unit`, or a string such as "2h"."""
+    """A JSON integer in `unit`, or a duration string such as "2h"."""
 
     def __init__(self, *, unit: int, **options: Any) -> None:
         super().__init__(**options)
@@ -171,7 +171,7 @@ _FIELDS: Mapping[FieldKind, type[serializers.Field[Any, Any, Any, Any]]] = {
 def body_fields(
     rows: Mapping[str, RequestField], **options: Any
 ) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
-    """The JSON fields of what can be said in a request; each may be left out."""
+    """Build serializer fields from request field definitions, optional by default."""
     return {name: _body_field(row, options) for name, row in rows.items()}
 
 

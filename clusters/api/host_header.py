@@ -1,4 +1,4 @@
-"""By which host name the panel was reached: members may reach its stores by it too."""
+"""The request's host name, which members may also use to reach managed stores."""
 
 from rest_framework.request import Request
 
@@ -7,13 +7,13 @@ from clusters.core.text import Text
 
 
 def get_request_host(request: Request) -> str:
-    """The host name, in lower case; empty for one that etcd would not dial."""
+    """Return the lowercase host name, or "" if etcd could not dial it."""
     address = parse_url(_origin(request))
     return address.host if address else ""
 
 
 def validate_request_host(request: Request) -> Text | None:
-    """Why the host can not be a part of a discovery URL."""
+    """Return why the host cannot be used in a discovery URL, or None."""
     return url_problem(_origin(request))
 
 

@@ -1,4 +1,4 @@
-"""Read a JSON body."""
+"""JSON request body parser."""
 
 from collections.abc import Mapping
 from typing import IO, Any
@@ -8,7 +8,7 @@ from rest_framework import exceptions, parsers
 
 
 class JsonParser(parsers.JSONParser):
-    """JSON; what Python's own parser trips over is the sender's mistake too."""
+    """JSON parser that reports excessive nesting as a client error."""
 
     def parse(
         self,

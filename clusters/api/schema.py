@@ -1,4 +1,4 @@
-"""The interface's own description (OpenAPI)."""
+"""OpenAPI schema generation."""
 
 from functools import cache
 from http import HTTPStatus
@@ -24,7 +24,7 @@ class PanelSchema(AutoSchema):
     """Adds the error responses to each call, and marks old routes as deprecated."""
 
     def get_description(self, *_: Any) -> str:
-        """Said beside the call, if at all; not what the class says of itself."""
+        """Ignore view docstrings; descriptions come only from `extend_schema`."""
         return ""
 
     def get_operation(self, *args: Any, **kwargs: Any) -> dict[str, Any] | None:
@@ -59,7 +59,7 @@ class PanelSchema(AutoSchema):
 
 
 class PlainSchema(PanelSchema):
-    """The same for a call that answers everybody in plain text."""
+    """Schema for an endpoint whose errors are plain text."""
 
     def _problems(self, operation: dict[str, Any]) -> tuple[int, ...]:
         return (*super()._problems(operation), HTTPStatus.TOO_MANY_REQUESTS)
@@ -72,7 +72,7 @@ class PlainSchema(PanelSchema):
 
 
 class BearerScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]
-    """How the description calls a token."""
+    """Describes bearer token authentication in the schema."""
 
     target_class = "clusters.api.authentication.BearerAuthentication"
     name = "token"
@@ -82,7 +82,7 @@ class BearerScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-c
 
 
 def page_serializer(serializer: type[serializers.Serializer[Any]]) -> Any:
-    """The serializer of one page of a list."""
+    """Build the serializer for one page of a list."""
     name = serializer.__name__.removesuffix("Answer") + "Page"
     fields = {
         "__doc__": "One page of a list.",
@@ -96,7 +96,7 @@ def page_serializer(serializer: type[serializers.Serializer[Any]]) -> Any:
 
 @cache
 def get_openapi_schema() -> dict[str, Any]:
-    """The whole description; it does not change while the process lives."""
+    """Return the OpenAPI schema, cached for the life of the process."""
     with translation.override("en"):
         generator = SchemaGenerator()  # type: ignore[no-untyped-call]
         return dict(generator.get_schema(request=None, public=True))  # type: ignore[no-untyped-call]

@@ -1,7 +1,7 @@
-"""The log of an operation as it is written (Server-Sent Events).
+"""Stream an operation's log as Server-Sent Events.
 
-The database is the truth. A ring of the bell only makes a stream look sooner than it
-would by itself, so no line is lost or doubled whatever happens to the broker.
+The database is the source of truth. A broker notification only makes a stream poll
+sooner, so no line is lost or duplicated whatever happens to the broker.
 """
 
 import asyncio
@@ -24,16 +24,16 @@ from clusters.core.errors import NotFoundError
 from clusters.wakeup import Listener
 
 RECONNECT_MS = 1000
-# A stream of a user who was disabled ends within ACCESS + LOOK seconds.
+# A disabled user's stream ends within ACCESS_SECONDS + POLL_SECONDS.
 ACCESS_SECONDS = 2.0
 POLL_SECONDS = 2.0
 POLL_WITHOUT_BROKER_SECONDS = 1.0
 PING_SECONDS = 15.0
-BATCH_SECONDS = 0.01  # a burst of lines is one look, not as many as lines
+BATCH_SECONDS = 0.01  # read a burst of lines in one poll
 
 LISTENER = Listener()
 POLL_CACHE = PollCache()
-# Looks are short, so two threads, and two connections, serve many streams.
+# Polls are short, so two threads and two connections serve many streams.
 THREADS = ThreadPoolExecutor(max_workers=2, thread_name_prefix="stream")
 
 log = logging.getLogger(__name__)
@@ -42,9 +42,9 @@ log = logging.getLogger(__name__)
 async def stream_events(
     operation_id: uuid.UUID, after: int, access: StreamAccess
 ) -> AsyncIterator[bytes]:
-    """Everything after a line, until the operation is over or access is lost."""
+    """Yield events after line `after` until the operation ends or access is lost."""
     yield b"retry: %d\n\n" % RECONNECT_MS
-    # Whatever the request itself read, its connection must not wait here with it.
+    # Release the request's database connection so the stream does not hold it.
     await sync_to_async(close_old_connections)()
     reader = StreamReader(operation_id, after, access)
     poll = sync_to_async(reader.poll, thread_sensitive=False, executor=THREADS)
@@ -69,7 +69,7 @@ async def stream_events(
 
 
 class StreamReader:
-    """Where one stream is in the log, and what it has told of the steps."""
+    """One stream's position in the log and the progress it last sent."""
 
     def __init__(
         self, operation_id: uuid.UUID, after: int, access: StreamAccess
@@ -85,20 +85,20 @@ class StreamReader:
         self.is_done = False
 
     def poll(self, requested_at: float) -> bytes:
-        """What is new, as the wire has it; a short slice with the database.
+        """Return new events as SSE bytes, using the database only briefly.
 
-        What another stream found since `requested_at` is as good as a look of one's own.
+        A poll that another stream began since `requested_at` is reused.
         """
         updates = b""
         try:
             with translation.override(self._language):
                 updates = self._read_updates(requested_at)
         except (DatabaseError, NotFoundError) as error:
-            # The client comes back with the number of its last line.
+            # The client reconnects with the number of its last line.
             log.warning("The stream of %s ends: %s", self._operation_id, error)
             self.is_done = True
         finally:
-            # Lines come in bursts: only who found nothing lets the connection go.
+            # Lines come in bursts, so keep the connection while there is new data.
             if not updates or self.is_done:
                 connections.close_all()
         return updates
@@ -125,7 +125,7 @@ class StreamReader:
         return updates
 
     def _is_new(self, progress: queries.OperationProgress) -> bool:
-        """Did a state or a step change? Its last line alone is no news."""
+        """Return whether the state or a step changed, ignoring `last_event`."""
         previous, self._sent_progress = (
             self._sent_progress,
             replace(progress, last_event=0),

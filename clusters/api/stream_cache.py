@@ -1,4 +1,4 @@
-"""One look at an operation serves all streams that want to know the same."""
+"""Cache that lets streams of the same operation share one database poll."""
 
 import time
 import uuid
@@ -16,15 +16,15 @@ from clusters.api.responses.operations import LineAnswer, OperationAnswer
 BATCH_SIZE = 500
 MAX_CACHED = 64
 
-# Whose log, in which language, after which line.
+# Operation ID, language, and the number of the last line already sent.
 PollKey = tuple[uuid.UUID, str, int]
 
 
 @dataclass(frozen=True, kw_only=True)
 class PollResult:
-    """What there was after a line, as the wire has it.
+    """The log lines after a given line, encoded as SSE, with the progress.
 
-    Whatever was committed before it began is in it.
+    It includes everything that was committed before `began`.
     """
 
     began: float
@@ -40,24 +40,26 @@ class PollResult:
 
 
 class PollCache:
-    """The latest of each kind; a few, for streams wait at the same line mostly."""
+    """The latest poll for each key. Few are kept, as most streams wait at one line."""
 
     def __init__(self) -> None:
         self._results: dict[PollKey, PollResult] = {}
 
     def get_since(self, key: PollKey, moment: float) -> PollResult | None:
-        """One that began at that moment or later."""
+        """Return the cached poll if it began at or after `moment`."""
         found = self._results.get(key)
         return found if found is not None and found.began >= moment else None
 
     def poll(
         self, key: PollKey, sent_mark: tuple[Any, ...] | None
     ) -> PollResult | None:
-        """A new one; None when the mark is still the one that was told."""
+        """Poll the database; return None if the change mark still equals
+        `sent_mark`.
+        """
         operation_id, _, after = key
         began = time.monotonic()
-        # In this order: what changes after a look is seen by the next one, and an
-        # operation that is over has no line that is not written.
+        # Read mark, progress, then lines: the next poll sees any later change, and an
+        # operation that is over has all of its lines written.
         mark = queries.operation_change_marker(operation_id)
         if sent_mark is not None and mark == sent_mark:
             return None
@@ -80,7 +82,7 @@ class PollCache:
 
     def _store(self, key: PollKey, result: PollResult) -> None:
         self._results.pop(key, None)
-        self._results[key] = result  # now the youngest
+        self._results[key] = result  # now the newest
         for old in list(self._results)[:-MAX_CACHED]:
             self._results.pop(old, None)
 

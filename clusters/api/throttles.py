@@ -1,6 +1,6 @@
-"""How often one user may ask for changes; rates are in the settings.
+"""API rate limits; the change and check rates are in the settings.
 
-Against runaway scripts, not against attackers: each web process counts for itself.
+They guard against runaway scripts, not attackers: each web process counts separately.
 """
 
 from typing import Any
@@ -10,19 +10,19 @@ from rest_framework.throttling import AnonRateThrottle, UserRateThrottle
 
 
 class ChangeThrottle(UserRateThrottle):
-    """Whatever writes an operation."""
+    """Rate limit for requests that change something."""
 
     scope = "change"
 
 
 class CheckThrottle(UserRateThrottle):
-    """Plans and looks at hosts."""
+    """Rate limit for dry runs and checks."""
 
     scope = "check"
 
 
 class NewByUserThrottle(UserRateThrottle):
-    """Tokens like the public service's, for one user."""
+    """Per-user rate limit for new discovery URLs."""
 
     scope = "new"
     rate = "60/min"
@@ -34,12 +34,14 @@ class NewByUserThrottle(UserRateThrottle):
 
 
 class NewByAddressThrottle(AnonRateThrottle):
-    """The same for whoever comes without a login, by address."""
+    """Per-address rate limit for anonymous requests for new discovery URLs."""
 
     scope = "new_anonymous"
     rate = "10/min"
 
     def get_ident(self, request: Request) -> str:
-        """The connection's address. Headers say anything; whom a proxy of ours speaks
-        for was settled before."""
+        """Return the connection's address, since headers can be forged.
+
+        The client address behind a trusted proxy was resolved earlier.
+        """
         return str(request.META.get("REMOTE_ADDR", ""))

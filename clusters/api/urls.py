@@ -1,4 +1,4 @@
-"""Addresses of the REST interface."""
+"""URL patterns of the REST API."""
 
 import re
 from collections.abc import Iterator

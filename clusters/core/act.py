@@ -1,4 +1,4 @@
-"""One thing to do about a cluster, and what the choice of it depends on."""
+"""Recommended actions and the cluster state they are chosen from."""
 
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -7,12 +7,12 @@ from clusters.core.health import MemberStatus
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text
 
-# After so many repairs in ten minutes the panel pauses: they did not help.
+# Automatic repair stops after this many attempts in ten minutes.
 MAX_REPAIRS = 3
 
 
 class ActionKind(StrEnum):
-    """How an act is offered: what the panel does is a button, the rest is typed."""
+    """The kind of a recommended action: a button, or a command to type (TYPE)."""
 
     NOTHING = "nothing"
     WATCH = "watch"
@@ -34,9 +34,11 @@ class ActionKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RecommendedAction:
-    """What to do in a short phrase; `does` says what comes of it, `commands` do it.
+    """A recommended next step for a cluster.
 
-    `member` is the one that it is about, `quota` the proposed quota in bytes.
+    `words` is a short label, `does` describes the effect and `commands` are the shell
+    commands that perform it. `member` is the affected member and `quota` the proposed
+    quota in bytes.
     """
 
     offer: ActionKind
@@ -49,7 +51,7 @@ class RecommendedAction:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedVoter:
-    """A voter as it was last seen. `cause` is the code of why it is down."""
+    """A voter as last observed. `cause` is the code for why it is down."""
 
     spec: MemberSpec
     status: str
@@ -64,14 +66,15 @@ class ObservedVoter:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterSituation:
-    """A cluster with its verdict, and what the panel does about it.
+    """A cluster's health and current operations, as input for a recommendation.
 
-    `code` and `commands` are those of the concern that leads the verdict. `running` is
-    the kind of the operation that runs, or `is_held` by a pause. `unfinished` is that
-    of the newest one when it can be retried; `repairs` counts those of the last ten
-    minutes. `divergent_member` is a member that holds other data than the rest. `lacks_credentials`: the
-    panel has no login to a cluster that wants one. `corrupt_member` is a member that a CORRUPT
-    alarm names. `proposed_quota` is set when freeing space cannot help.
+    `code` and `commands` come from the main issue of the health summary. `running` is
+    the kind of the current operation, and `is_held` means it is paused. `unfinished` is
+    the kind of the latest operation if it can be retried. `repairs` counts the repairs
+    of the last ten minutes. `divergent_member` holds different data from the rest, and
+    `corrupt_member` is named by a CORRUPT alarm. `lacks_credentials` means the cluster
+    requires credentials that the panel does not have. `proposed_quota` is set when
+    freeing space cannot help.
     """
 
     spec: ClusterSpec
@@ -101,6 +104,6 @@ class ClusterSituation:
         object.__setattr__(self, "serving", serving)
 
     def etcdctl(self, voter: ObservedVoter, arguments: str) -> str:
-        """The line that asks one member for something."""
+        """Return an etcdctl command line addressed to one member."""
         user = " --user=root" if self.wants_login else ""
         return f"etcdctl --endpoints={self.spec.endpoint(voter.spec)}{user} {arguments}"

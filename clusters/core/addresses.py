@@ -1,8 +1,8 @@
-"""Check the addresses of external services before the panel connects to them.
+"""Validation of external service URLs before the panel connects to them.
 
-Only the plain form is accepted. Libraries read other forms (octal or short numbers,
-other alphabets, a user before the host) in different ways, so a connection could go
-elsewhere than the check assumed.
+Only the plain form is accepted. Libraries parse other forms (octal or short IP
+addresses, non-ASCII names, a user before the host) differently, so a connection could
+reach another host than the one that was checked.
 """
 
 import re
@@ -39,7 +39,7 @@ _BLOCKED_NETWORKS = (
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Address:
-    """A URL that was read. `host` is in lower case, `port` is always known."""
+    """A parsed URL. `host` is lowercase and `port` is always set."""
 
     scheme: str
     host: str
@@ -48,26 +48,26 @@ class Address:
 
     @property
     def origin(self) -> str:
-        """Scheme, host and port; the port only where it is not the usual one."""
+        """Return scheme, host and port, omitting the scheme's default port."""
         if self.port == _DEFAULT_PORTS[self.scheme]:
             return f"{self.scheme}://{self.host}"
         return f"{self.scheme}://{self.host}:{self.port}"
 
 
 def parse_url(text: str) -> Address | None:
-    """The parts of an http or https URL; None for whatever else this is."""
+    """Parse an http or https URL; return None if it is invalid or not allowed."""
     found = _parse(text)
     return found if isinstance(found, Address) else None
 
 
 def url_problem(text: str) -> Text | None:
-    """Why the panel may not connect to this URL; None when it may."""
+    """Return why the panel may not connect to the URL, or None."""
     found = _parse(text)
     return None if isinstance(found, Address) else found
 
 
 def address_problem(address: str) -> Text | None:
-    """Why the panel may not connect to this IP address; None when it may."""
+    """Return why the panel may not connect to the IP address, or None."""
     ip = ip_address(address)
     if not isinstance(ip, IPv4Address):
         mapped = ip.ipv4_mapped
@@ -84,7 +84,7 @@ def address_problem(address: str) -> Text | None:
 
 
 def is_loopback(host: str) -> bool:
-    """Whether only this machine itself can reach the host."""
+    """Return whether the host is localhost or an IPv4 loopback address."""
     if host.lower() == "localhost":
         return True
     ip = _canonical_ipv4(host)
@@ -92,7 +92,7 @@ def is_loopback(host: str) -> bool:
 
 
 def origin_of(url: str) -> str:
-    """Scheme, host and port of a URL; empty for what is none."""
+    """Return the scheme, host and port of a URL, or "" if it is invalid."""
     address = parse_url(url)
     return "" if address is None else address.origin
 

@@ -22,7 +22,7 @@ from clusters.core.plan.replacing import next_volume
 from clusters.core.releases import Version
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 
-# How long volumes that no member uses are kept after an adoption.
+# Days for which unused volumes are retained after an adoption.
 UNUSED_VOLUME_DAYS = 7
 
 
@@ -49,7 +49,10 @@ class FoundVolume:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class FoundResources:
-    """What the hosts have of one cluster; `repositories` are their image sources."""
+    """Members and volumes of one cluster found on its hosts.
+
+    `repositories` maps each host to its image repository.
+    """
 
     members: Mapping[str, FoundMember]
     volumes: tuple[FoundVolume, ...] = ()
@@ -57,7 +60,7 @@ class FoundResources:
 
     @property
     def reports(self) -> list[MemberReport]:
-        """Answers of members created after the backup come first."""
+        """Return the members' reports, those created after the backup first."""
         members = sorted(self.members.values(), key=lambda one: one.is_recorded)
         return [member.report for member in members if member.report]
 
@@ -67,31 +70,31 @@ class FoundResources:
 
     @property
     def listed(self) -> tuple[ListedMember, ...]:
-        """etcd's member list; empty without a quorum."""
+        """Return etcd's member list; empty without a quorum."""
         return next((r.members for r in self.reports if r.serves and r.members), ())
 
     def candidates(self, member: str) -> list[FoundVolume]:
-        """Unrecorded volumes that may hold the data of a member without an instance."""
+        """Return unrecorded volumes that may belong to a member with no instance."""
         if member in self.members:
             return []
         return [v for v in self.volumes if v.member == member and not v.is_recorded]
 
 
 def member_of_volume(cluster: str, volume: str) -> str:
-    """The member that a volume is named after; empty for any other volume."""
+    """Return the member a volume is named after, or "" for other volumes."""
     match = re.fullmatch(rf"{re.escape(cluster)}-(.+)-data(-[-0-9a-f]+)?", volume)
     return match[1] if match else ""
 
 
 def has_left(spec: ClusterSpec, member: MemberSpec, found: FoundResources) -> bool:
-    """Whether a member has no instance and is missing from etcd's member list."""
+    """Return whether a member has no instance and is not in etcd's member list."""
     if member.role == Role.PROXY or member.name in found.members:
         return False
     return bool(found.listed) and _listed(spec, member, found) is None
 
 
 def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
-    """The definition that describes what was found."""
+    """Return the definition that describes the resources found."""
     configured = _with_settings(spec, found)
     result = with_computed_size(
         replace(configured, members=tuple(_members(configured, found)))
@@ -100,7 +103,10 @@ def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec
 
 
 def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
-    """With mixed versions the newest counts: etcd cannot open newer data."""
+    """Apply the settings of the unrecorded members.
+
+    With mixed versions the newest wins, because etcd cannot open newer data.
+    """
     changed = [member for member in found.members.values() if not member.is_recorded]
     if not changed:
         return spec
@@ -171,8 +177,11 @@ def _from_instance(
 def _without_instance(
     spec: ClusterSpec, member: MemberSpec, found: FoundResources
 ) -> MemberSpec:
-    """With several newer volumes none is guessed: the member gets the name of one that
-    does not exist, and so counts as lost."""
+    """Assign a volume to a member that has no container or process.
+
+    If there are several candidates, none is guessed: the member gets the name of a
+    nonexistent volume and so counts as lost.
+    """
     candidates = found.candidates(member.name)
     if not candidates:
         return member
@@ -208,8 +217,11 @@ def _listed(
 def _unused_volumes(
     before: ClusterSpec, after: ClusterSpec, found: FoundResources
 ) -> tuple[OldData, ...]:
-    """Their retention starts again, because they may have been used since the backup.
-    Volumes that may hold a member's current data never expire."""
+    """Return the volumes that no member uses, as old data.
+
+    Their retention restarts because they may have been used since the backup. Volumes
+    that may hold a member's current data never expire.
+    """
     protected = {(member.host, after.volume(member)) for member in after.members}
     protected |= {
         (v.host, v.name) for m in after.peers for v in found.candidates(m.name)

@@ -1,4 +1,4 @@
-"""What stops writes to a cluster, or soon will: its alarms and a full database."""
+"""Health issues that block writes, or soon will: alarms and a full database."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -17,15 +17,17 @@ NEARLY_FULL = 0.8
 SPACE_CODES = frozenset(
     {IssueCode.NO_SPACE, IssueCode.QUOTA_EXCEEDED, IssueCode.QUOTA_NEAR}
 )
-# Defragmenting a big database takes longer than the five seconds of etcdctl.
+# Defragmenting a large database exceeds etcdctl's default five-second timeout.
 _DEFRAG_TIMEOUT_FLAG = "--command-timeout=60s"
 
 
 def find_alarm_issues(
     spec: ClusterSpec, serving: Mapping[str, MemberReport]
 ) -> Iterator[HealthIssue]:
-    """One member's alarm counts for the whole cluster: etcd then refuses writes
-    everywhere."""
+    """Yield the issues for active alarms and a nearly full database.
+
+    An alarm on one member makes etcd refuse writes on all of them.
+    """
     raised = {alarm for report in serving.values() for alarm in report.alarms}
     if "CORRUPT" in raised:
         yield _corruption_issue(spec, serving)
@@ -40,7 +42,7 @@ def find_alarm_issues(
 
 
 def with_quota_advice(issue: HealthIssue, name: str, quota: int | None) -> HealthIssue:
-    """The same concern; if a `quota` is proposed, it advises that over compaction."""
+    """Replace a space issue's compaction advice if a `quota` is proposed."""
     if quota is None or issue.code not in SPACE_CODES:
         return issue
     first = say("Nothing to reclaim: the database holds only current keys.")
@@ -51,7 +53,7 @@ def with_quota_advice(issue: HealthIssue, name: str, quota: int | None) -> Healt
 def corrupt_members(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> list[str]:
-    """The members that a CORRUPT alarm names, if others can replace their data."""
+    """Return the members named by a CORRUPT alarm, unless that is all of them."""
     ids = {member_id for report in reports.values() for member_id in report.corrupt}
     names = {
         m.name for report in reports.values() for m in report.members if m.id in ids
@@ -182,7 +184,7 @@ def _corruption_issue(
 def _etcdctl(
     spec: ClusterSpec, serving: Mapping[str, MemberReport], arguments: str
 ) -> str:
-    """For the serving members, the leader comes last."""
+    """Return an etcdctl command for the serving members, with the leader last."""
     names = sorted(serving, key=lambda n: _is_leader(serving[n]))
     endpoints = ",".join(spec.endpoint(spec.member(name)) for name in names)
     wants_login = any(report.wants_login for report in serving.values())

@@ -1,4 +1,4 @@
-"""Additional names of members on their network, by which other programs find them."""
+"""Validation of member aliases: additional host names on the cluster network."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -17,21 +17,21 @@ _NAME = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?")
 
 
 def is_alias(name: str) -> bool:
-    """Whether a container can be found by this name, and it means nothing else."""
+    """Return whether the name is a valid alias, not localhost or an IP address."""
     labels = name.split(".")
     is_valid = len(name) <= _MAX_LENGTH and all(map(_NAME.fullmatch, labels))
     return is_valid and name.lower() != "localhost" and not labels[-1].isdigit()
 
 
 def get_default_names(members: Iterable[str], cluster: str) -> set[str]:
-    """What members and their containers are called by themselves."""
+    """Return the names that the members and their containers have by default."""
     return {name for m in members for name in (m, instance_name(cluster, m))}
 
 
 def alias_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    """Names that lead nowhere, or to another member than the one they stand for."""
+    """Yield problems for aliases that are invalid or name another member."""
     if not request.member_aliases:
         return
     if any(

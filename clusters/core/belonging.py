@@ -1,4 +1,4 @@
-"""Whether the answers at the members' ports come from this cluster or from another."""
+"""Check that the responses on the members' ports come from this cluster."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
@@ -10,11 +10,10 @@ from clusters.core.topology import quorum
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CheckedReports:
-    """The reports of one cluster's members, without the answers of strangers at their
-    ports.
+    """Member reports in which responses from a foreign etcd count as unreachable.
 
-    `found_id` is the ID of another cluster that all of them report, as after a manual
-    restore; 0 when there is none.
+    `found_id` is a different cluster ID that all responding members report, as after a
+    manual restore; otherwise 0.
     """
 
     reports: Mapping[str, MemberReport]
@@ -27,11 +26,11 @@ def check_cluster_ids(
     reports: Mapping[str, MemberReport],
     running: Collection[str],
 ) -> CheckedReports:
-    """Separate the answers of this cluster from those of others.
+    """Separate this cluster's responses from those of other clusters.
 
-    `known_ids` are the known IDs of the cluster; empty when none is known yet. When a
-    majority of the `running` members report one other ID and no member reports an own
-    one, it is this cluster with replaced data, not a stranger.
+    `known_ids` are the cluster's IDs, empty if none is known yet. If a majority of the
+    `running` members report the same other ID and none reports a known one, this is the
+    same cluster with replaced data, not a foreign one.
     """
     answering = {name: report for name, report in reports.items() if report.reachable}
     others = {
@@ -55,9 +54,9 @@ def is_own_report(
     known_ids: Collection[int],
     report: MemberReport,
 ) -> bool:
-    """Whether an answer comes from this cluster.
+    """Return whether a report comes from this cluster.
 
-    Without a cluster ID in the answer, the predicted ID of the member decides.
+    If it has no cluster ID, the predicted member ID decides.
     """
     if not known_ids or not report.reachable:
         return True
@@ -69,7 +68,7 @@ def is_own_report(
 
 
 def _foreign_etcd_report(report: MemberReport) -> MemberReport:
-    """The report of a member whose port another etcd holds."""
+    """Return the report for a member whose port is held by another etcd."""
     return MemberReport(
         endpoint=report.endpoint,
         reachable=False,
@@ -80,7 +79,7 @@ def _foreign_etcd_report(report: MemberReport) -> MemberReport:
 
 
 def _deduplicate(reports: Mapping[str, MemberReport]) -> Mapping[str, MemberReport]:
-    """Count a member once that also answers at the port of another."""
+    """Count a member only once if it also answers on another member's port."""
     by_id: dict[int, list[str]] = {}
     for name, report in reports.items():
         if report.reachable and report.member_id:

@@ -1,4 +1,4 @@
-"""What is wrong with a cluster in one line, and what to do next: for lists."""
+"""One-line health status and next step of a cluster, for list views."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -48,7 +48,7 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
     IssueCode.QUOTA_NEAR: (say("The database is nearly full"), _COMPACT),
 }
 
-# Of one member, of several, and what to do; the worst first.
+# Singular message, plural message and next step, most severe first.
 _DOWN: Mapping[MemberStatus, tuple[Text, Text, Text]] = {
     MemberStatus.LOST: (
         say("{names} lost its data"),
@@ -80,7 +80,7 @@ _DOWN: Mapping[MemberStatus, tuple[Text, Text, Text]] = {
 
 @dataclass(frozen=True, slots=True)
 class HealthBrief:
-    """Both are empty while nothing is wrong."""
+    """The main cause and the next step; both are empty if nothing is wrong."""
 
     cause: Text = NOTHING
     act: Text = NOTHING
@@ -96,7 +96,7 @@ def build_health_brief(
     *,
     restarts: bool,
 ) -> HealthBrief:
-    """The cause that weighs most, and what mends it."""
+    """Return the causes, most severe first, and the next step for the first."""
     if summary.state in {ClusterState.HEALTHY, ClusterState.UNKNOWN}:
         return HealthBrief()
     briefs = [
@@ -113,7 +113,11 @@ def build_health_brief(
 
 
 def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> HealthBrief:
-    """Without a quorum its members come first, unless others are at their ports."""
+    """Describe the most severe issue.
+
+    Without a quorum the down members take precedence, unless a foreign process holds a
+    port or the definition is outdated.
+    """
     found = next((one.code for one in issues if one.is_threat), None)
     leads = summary.state == ClusterState.DEGRADED or found in {
         IssueCode.FOREIGN_PROCESS,
@@ -125,11 +129,11 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
 def _down_member_briefs(
     members: Sequence[MemberHealth], *, restarts: bool
 ) -> Iterator[HealthBrief]:
-    """Members that do not serve, by what is wrong with them; the worst first."""
+    """Describe the members that do not serve, by status, most severe first."""
     down = [member for member in members if not (member.serves or member.is_port_taken)]
     gone = [member for member in down if member.status != MemberStatus.STARTED]
     for status, (one, several, action) in _DOWN.items():
-        # Who only lacks the others will serve again when they do.
+        # Members that only lack a quorum recover when the others do.
         names = [member.name for member in gone or down if member.status == status]
         if not names:
             continue

@@ -1,4 +1,4 @@
-"""Read bucket addresses as providers' consoles print them: URIs, ARNs and URLs."""
+"""Parser for bucket addresses as providers show them: URIs, ARNs and URLs."""
 
 import re
 from dataclasses import replace
@@ -41,10 +41,10 @@ _GOOGLE = "https://storage.googleapis.com"
 
 
 def parse_address(given: DestinationAddress) -> DestinationAddress:
-    """The same destination as s3://BUCKET/FOLDER, with its endpoint and region.
+    """Normalize a destination to s3://BUCKET/FOLDER with endpoint and region.
 
-    Anything that is no bucket address is returned unchanged. SpecError if the fields
-    contradict each other, or do not say which server is meant.
+    Anything that is not a bucket address is returned unchanged. Raise SpecError if the
+    fields contradict each other or do not identify the server.
     """
     address = given.address.strip()
     location = replace(
@@ -94,7 +94,10 @@ def _from_console(
 
 
 def _from_url(location: DestinationAddress, url: re.Match[str]) -> DestinationAddress:
-    """At an unknown server the bucket is in the path, unless `virtual_host` is set."""
+    """Parse a bucket URL.
+
+    For an unknown server the bucket is in the path, unless `virtual_host` is set.
+    """
     host, bucket = url["host"].lower(), ""
     if problem := url_problem(_scheme(url) + host):
         raise _field_error("address", "address_invalid", problem)
@@ -120,7 +123,7 @@ def _with_endpoint(location: DestinationAddress) -> DestinationAddress:
     """Take the bucket out of the endpoint, and the region from its host name."""
     url = _URL.fullmatch(location.endpoint)
     if url is None or url["query"] or url["host"].endswith(":"):
-        return location  # empty, or refused by `place_problems`
+        return location  # empty, or rejected by validation
     host, path = url["host"].lower(), (url["path"] or "").rstrip("/")
     if path in {f"/{location.bucket}", f"/{location.bucket}/{location.prefix}"}:
         path = ""
@@ -143,7 +146,7 @@ def _with_endpoint(location: DestinationAddress) -> DestinationAddress:
 
 
 def _parse_service_host(host: str) -> dict[str, str]:
-    """Server, bucket and region in the host name of a known service; else empty."""
+    """Return server, bucket and region from a known service's host name, or {}."""
     for pattern in _SERVICES:
         if found := pattern.fullmatch(host.lower()):
             return {name: part for name, part in found.groupdict().items() if part}

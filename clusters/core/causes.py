@@ -1,11 +1,13 @@
-"""What led to an error."""
+"""Traversal of an exception's chain of causes."""
 
 from collections.abc import Iterator
 
 
 def iter_causes(error: BaseException | None) -> Iterator[BaseException]:
-    """The error itself first. The library requests keeps some of them only as arguments
-    of others."""
+    """Yield the error, then each of its causes.
+
+    The requests library stores some causes only as arguments of other exceptions.
+    """
     seen: set[int] = set()
     while error is not None and id(error) not in seen:
         seen.add(id(error))

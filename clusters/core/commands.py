@@ -1,4 +1,4 @@
-"""A cluster as command lines that run without the panel."""
+"""Export of a cluster as shell commands that run without the panel."""
 
 import shlex
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ from clusters.core.leaving import (
 )
 from clusters.core.spec import ClusterSpec
 
-# What makes room for members of the same names, on the same data.
+# Header that explains how to reuse the members' names and data.
 CONTAINER_NOTICE = (
     "# The panel's own containers have these names, and it would create them again:",
     "# first pause automatic repair, then remove them, but not their volumes. Data in",
@@ -25,15 +25,14 @@ PROCESS_NOTICE = (
 
 
 def export_commands(spec: ClusterSpec, *, repository: str = "") -> tuple[str, ...]:
-    """The lines of a shell script that creates what is missing and changes nothing
-    else."""
+    """Return shell script lines that create only what is missing."""
     if spec.capabilities.containers:
         return tuple(_docker_lines(spec, repository))
     return tuple(_process_lines(spec))
 
 
 def docker_run_args(container: Container) -> tuple[str, ...]:
-    """The words after `docker run` that make it."""
+    """Return the `docker run` arguments that create the container."""
     program, *flags = container.command
     address = (f"--ip={container.address}",) if container.address else ()
     return (
@@ -72,7 +71,7 @@ def _limit_args(limits: ContainerLimits) -> Iterator[str]:
 
 
 def network_create_args(spec: ClusterSpec) -> tuple[str, ...]:
-    """The command that makes the network of the members; none for one of others."""
+    """Return the docker arguments that create the network, if the cluster owns it."""
     if not spec.owns_network:
         return ()
     subnet = network_subnet(spec)

@@ -1,8 +1,9 @@
-"""Which release can bootstrap in which mode, and why the rest cannot.
+"""Compatibility of etcd releases with bootstrap modes, stores and proxies.
 
 Sources: etcd's CHANGELOG-3.6 ("Add v3 discovery"), CHANGELOG-3.7 ("Removed
 v2discovery"), https://github.com/etcd-io/etcd/issues/11321 (SRV without TLS in 3.4).
-Every cell was tried with real members of the newest release of its line.
+Every combination was tested with real members on the newest patch of each minor
+version.
 """
 
 from collections.abc import Iterator
@@ -16,13 +17,13 @@ from clusters.core.text import Text, say
 _NO_V2 = Version(3, 7, 0)
 _V3 = Version(3, 6, 0)
 _SRV_OVER_HTTP = Version(3, 5, 0)
-# Later releases neither serve /v2/keys nor have proxies.
+# From this release on, etcd has neither /v2/keys nor proxies.
 _NO_V2_STORE = Version(3, 6, 0)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Incompatibility:
-    """Why a release cannot do what is asked of it."""
+    """The reason a release does not support a requested feature."""
 
     code: str
     text: Text
@@ -31,7 +32,7 @@ class Incompatibility:
 def check_mode_support(
     mode: BootstrapMode, version: Version, *, with_tls: bool = False
 ) -> Incompatibility | None:
-    """Why members of a release cannot meet in a mode; None when they can."""
+    """Return why the release cannot bootstrap in this mode, or None."""
     minor = f"{version.major}.{version.minor}"
     match mode:
         case BootstrapMode.STATIC:
@@ -87,7 +88,7 @@ def _srv_needs_tls(minor: str) -> Incompatibility:
 def check_store_support(
     protocol: StoreProtocol, version: Version
 ) -> Incompatibility | None:
-    """Why a release cannot be a discovery store of a protocol."""
+    """Return why the release cannot be a store for this protocol, or None."""
     if protocol == StoreProtocol.V3 or version < _NO_V2_STORE:
         return None
     text = say(
@@ -101,7 +102,7 @@ def check_store_support(
 def check_proxy_support(
     mode: BootstrapMode, version: Version
 ) -> Incompatibility | None:
-    """Why members beyond the size cannot be proxies; None when they can."""
+    """Return why the extra members cannot be proxies, or None."""
     if version >= _NO_V2_STORE:
         text = say(
             "etcd {version} does not support proxies: an extra member would exit with "
@@ -121,7 +122,7 @@ def check_proxy_support(
 def compatibility_matrix(
     *, with_tls: bool = False
 ) -> Iterator[tuple[BootstrapMode, Version, Incompatibility | None]]:
-    """Every mode with the newest release of every line."""
+    """Yield each mode's result for the newest patch of each minor version."""
     for mode in BootstrapMode:
         for minor in MINOR_RELEASES.values():
             yield (

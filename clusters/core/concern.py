@@ -1,4 +1,4 @@
-"""One thing that a person must know of a cluster beside who serves."""
+"""Health issues: conditions to report besides which members are serving."""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -8,7 +8,7 @@ from clusters.core.text import NOTHING, Text
 
 
 class IssueCode(StrEnum):
-    """A concern in one word, for programs; the first ones are the worst."""
+    """Machine-readable issue codes, most severe first."""
 
     DEFINITION_OUTDATED = "definition_outdated"
     CORRUPT = "corrupt"
@@ -26,7 +26,10 @@ class IssueCode(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HealthIssue:
-    """What, what to do, and the lines that do it. Not each makes a cluster ill."""
+    """An issue with its description (`what`), advice (`do`) and commands.
+
+    Only issues with `is_threat` make a cluster unhealthy.
+    """
 
     code: IssueCode
     what: Text

@@ -1,4 +1,4 @@
-"""What threatens a cluster whose members answer, the worst first."""
+"""Detection of health issues from the members' reports."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -22,11 +22,10 @@ def find_health_issues(
     watermark: RevisionWatermark = _NO_WATERMARK,
     divergent: Sequence[str] = (),
 ) -> tuple[HealthIssue, ...]:
-    """Everything beside the number of serving members that needs attention, the worst
-    first.
+    """Return all issues other than members being down, most severe first.
 
-    `emptied` are members that still run although their data was deleted; `divergent` are
-    those that held other data than the rest when they were compared.
+    `emptied` members still run although their data was deleted. `divergent` members
+    held different data from the rest at the last comparison.
     """
     serving = {n: r for n, r in checked.reports.items() if r.serves}
     found = [
@@ -131,7 +130,7 @@ def _foreign_process_issues(
 
 
 def describe_port_holders(ports: Sequence[int], holders: Sequence[PortHolder]) -> Text:
-    """Who is at the ports of members, as far as can be known."""
+    """Describe the foreign processes that answer on members' ports."""
     numbers = ", ".join(map(str, ports))
     if set(holders) == {PortHolder.ETCD}:
         return say_count(

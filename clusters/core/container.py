@@ -1,4 +1,4 @@
-"""The container of a member, described once for all who render it.
+"""Description of a member's container, shared by the driver and the exports.
 
 The Docker driver turns it into the engine's create call; exports turn it into a `docker
 run` line, a systemd unit or a Compose service.
@@ -11,17 +11,17 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 
 DATA_DIR = "/var/lib/etcd"
 ETCD = "/usr/local/bin/etcd"
-# Of a member that runs as a process; a container has what its engine gives to all.
+# Open file limit of a process member; containers get their engine's default.
 OPEN_FILES = 65_536
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ContainerLimits:
-    """The limits of a container: its rights, its resources and its log.
+    """A container's privileges, resource limits and log settings.
 
-    `memory` and `cpus` are what its user allows each member (core.container_settings).
-    The log driver is always set: an engine's default may be one that cannot be read, or
-    one that never rotates.
+    `memory` and `cpus` are set by the user for each member (see `container_settings`).
+    The log driver is always set, because an engine's default may be unreadable or never
+    rotate.
     """
 
     dropped: tuple[str, ...]
@@ -40,7 +40,7 @@ DEFAULT_LIMITS = ContainerLimits(
     security=("no-new-privileges",),
     read_only=True,
     tmpfs={"/tmp": "rw,noexec,nosuid,nodev,size=64m"},  # noqa: S108 (inside it)
-    # A member has some dozens of threads; this is for what should never run in it.
+    # A member needs a few dozen threads; this only stops runaway processes.
     processes=4096,
     log_driver="json-file",
     log_options={"max-size": "10m", "max-file": "3"},
@@ -51,10 +51,10 @@ DEFAULT_LIMITS = ContainerLimits(
 class Container:
     """The container of one member.
 
-    `command` is all that runs, whatever entry point the image has. `published` has the
-    ports of the host by those inside, on `bind_address`. Without a `network` it shares
-    that of its host. An `address` is a fixed one on the network; `name_servers` are
-    asked for names that nothing on the network has. `labels` are the user's own.
+    `command` is the full command, regardless of the image's entry point. `published`
+    maps container ports to host ports on `bind_address`. Without a `network`, the
+    host's network is used. `address` is a fixed IP address on the network, and
+    `name_servers` resolve names outside it. `labels` are set by the user.
     """
 
     name: str
@@ -74,11 +74,11 @@ class Container:
 
 
 def network_aliases(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    """What the engine itself answers to on the members' network.
+    """Return the names that the engine resolves to the member on its network.
 
-    A name of a zone is one of them, for peers look it up at each reconnect: a cluster
-    that has formed then lives on without its name server. It is not the host name,
-    which Linux ends at 64 characters.
+    The member's DNS zone name is included because peers look it up on every reconnect,
+    so a formed cluster survives without its name server. That name is not used as the
+    hostname, which Linux limits to 64 characters.
     """
     names = (member.name, spec.host_name(member), *member.aliases)
     return tuple(dict.fromkeys(names))

@@ -1,6 +1,6 @@
-"""What somebody sets of the members' containers: their image, limits and labels.
+"""User-defined settings of the members' containers: image, limits and labels.
 
-Sizes are written as Docker and Compose take them, such as 512m or 2g.
+Sizes use the Docker and Compose notation, such as 512m or 2g.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -17,32 +17,32 @@ from clusters.core.sizes import format_in_unit, get_unit_name
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 
-# What is to change, by the names of the request; None is as if it had never been set.
-# Of the labels only those that are named change.
+# Changes by request field name; None resets a setting. Only the labels that are named
+# change.
 ContainerChanges = Mapping[str, Any]
 SETTINGS = ("image", "memory", "cpus", "labels")
 
 _MIB = 1024**2
-# Besides its database, which it reads as if it were memory.
+# Needed in addition to the database, which etcd maps into memory.
 MIN_MEMORY = 64 * _MIB
-# With less, it is paused for longer than members wait for a heartbeat.
+# With less, a member is throttled for longer than others wait for a heartbeat.
 MIN_CPUS = 0.1
 MAX_LABELS = 50
 _MAX_KEY_LENGTH, _MAX_VALUE_LENGTH = 200, 2000
 
 _UNITS = {"": 1, "k": 1024, "m": _MIB, "g": 1024**3}
-# Of the panel, of the engine and of Compose, which would remove the members of a
-# project that it takes for its own.
+# Label prefixes of the panel, the engine and Compose. Compose would remove members that
+# it mistakes for its own.
 _RESERVED_PREFIXES = (LABEL, "com.docker", "io.docker", "org.dockerproject")
 
 
 def memory_bytes(written: str) -> int:
-    """0 when it is no size."""
+    """Return the size in bytes, or 0 if it is invalid."""
     return parse_size(written) or 0
 
 
 def normalize_memory(written: str) -> str:
-    """The same size always written alike: 2048m is 2g."""
+    """Return the canonical form of a size: 2048m becomes 2g."""
     count = memory_bytes(written)
     fitting = (u for u in ("g", "m", "k") if count and count % _UNITS[u] == 0)
     largest = next(fitting, "")
@@ -55,14 +55,14 @@ def normalize_cpus(written: str) -> str:
 
 
 def is_reserved(label: str) -> bool:
-    """Whether it would tell the panel, the engine or Compose something untrue."""
+    """Return whether the label belongs to the panel, the engine or Compose."""
     return label.lower().startswith(
         tuple(f"{prefix}." for prefix in _RESERVED_PREFIXES)
     )
 
 
 def with_settings(spec: ClusterSpec, changes: ContainerChanges) -> ClusterSpec:
-    """The definition with other settings of its members' containers."""
+    """Return the definition with the container changes applied."""
     values: dict[str, Any] = {
         name: changes.get(name, getattr(spec, name)) or "" for name in SETTINGS
     }
@@ -79,7 +79,7 @@ def with_settings(spec: ClusterSpec, changes: ContainerChanges) -> ClusterSpec:
 def request_setting_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    """Of a new cluster, whose database is empty."""
+    """Validate the container settings of a new cluster, whose database is empty."""
     requested = {name: getattr(request, name) for name in ("memory", "cpus", "labels")}
     named = [candidates[host] for host in request.hosts if host in candidates]
     yield from _problems(
@@ -93,7 +93,7 @@ def setting_problems(
     candidates: Mapping[str, HostCandidate],
     db_size: int,
 ) -> Iterator[Problem]:
-    """Of a cluster that exists."""
+    """Validate container changes for an existing cluster."""
     named = [candidates[host] for host in spec.hosts if host in candidates]
     yield from _problems(
         changes, named, capabilities=spec.capabilities, db_size=db_size
@@ -183,7 +183,7 @@ def _label_problems(labels: Mapping[str, str | None]) -> Iterator[Problem]:
 
 
 def _new_image_problems(image: str, version: str) -> Iterator[Problem]:
-    """It must carry the release that runs: the way to another one is an upgrade."""
+    """Check that a new image has the running release; any other needs an upgrade."""
     problems = tuple(image_problems(image, version))
     yield from problems
     has_release = image_version(image) is not None

@@ -1,4 +1,4 @@
-"""The host of a request that names none: the first usable one, containers first."""
+"""Choice of the default host for a request that names none."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
@@ -11,13 +11,13 @@ from clusters.core.text import say
 def with_default_host(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> ClusterRequest:
-    """The request on its default host; unchanged if it names one or none is usable."""
+    """Add the default host, unless the request names one or none is usable."""
     name = "" if request.hosts else choose_default_host(candidates.values())
     return replace(request, hosts=(name,)) if name else request
 
 
 def choose_default_host(candidates: Iterable[HostCandidate]) -> str:
-    """The name of the host to take; empty when none is usable.
+    """Return the name of the best usable host, or "" if there is none.
 
     Containers come before processes, and a host that has an image before one that must
     pull it.
@@ -33,7 +33,7 @@ def choose_default_host(candidates: Iterable[HostCandidate]) -> str:
 
 
 def no_host_problems(candidates: Mapping[str, HostCandidate]) -> Iterator[Problem]:
-    """Why there is no default host: each host with its own reason."""
+    """Yield the problems that explain why there is no default host."""
     if not candidates:
         text = say("There are no hosts yet. Add one in the admin site.")
         yield Problem(field="hosts", code="host_missing", text=text)

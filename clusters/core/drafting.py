@@ -1,4 +1,4 @@
-"""Turn a request into a whole definition: choose version, names, hosts and ports."""
+"""Construction of a cluster definition: version, names, hosts and ports."""
 
 from collections.abc import Mapping, Sequence
 
@@ -45,7 +45,7 @@ def build_spec(
     candidates: Mapping[str, HostCandidate],
     resources: DiscoveryResources = NO_DISCOVERY_RESOURCES,
 ) -> ClusterSpec:
-    """The definition for a request; SpecError with every problem when it has any."""
+    """Validate a request and build its definition; SpecError lists all problems."""
     request = with_default_host(request, candidates)
     found = tuple(request_problems(request, candidates, resources))
     problems = unaccepted_problems(found, request.accept)
@@ -59,8 +59,10 @@ def build_validated_spec(
     candidates: Mapping[str, HostCandidate],
     resources: DiscoveryResources,
 ) -> ClusterSpec:
-    """The definition for a request that has passed `request_problems`; SpecError when
-    the version chosen for it does not fit."""
+    """Build the definition for a request that passed `request_problems`.
+
+    Raise SpecError if the version chosen for it is unsuitable.
+    """
     request = with_full_version(request, candidates)
     chosen = [candidates[name] for name in unique_hosts(request)]
     version = _version(request, chosen)
@@ -92,10 +94,10 @@ def build_validated_spec(
 def default_version(
     candidates: Sequence[HostCandidate], request: ClusterRequest = EMPTY_REQUEST
 ) -> Version:
-    """The newest release that every chosen host has or can get, and that can do what
-    is asked; if none is at hand, the newest that there is.
+    """Return the newest compatible release that all hosts have or can download.
 
-    Processes take what is installed, so that no first create waits for a download.
+    Fall back to the newest compatible release known. Process hosts offer only installed
+    releases, so that a first create does not wait for a download.
     """
     offered = [
         available_releases(candidate)
@@ -115,7 +117,9 @@ def default_version(
 
 
 def available_releases(candidate: HostCandidate) -> set[Version]:
-    """The releases that a host has or can get; of processes, those installed."""
+    """Return the releases a host has or can get; process hosts prefer installed
+    ones.
+    """
     facts = candidate.facts
     written = (*facts.versions, *facts.pullable) if facts else ()
     if facts and facts.versions and not candidate.capabilities.images:
@@ -141,7 +145,7 @@ def _version(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> Versio
 def _missing_release_problem(
     version: Version, candidate: HostCandidate
 ) -> Problem | None:
-    """A process host that fetches no releases runs what is installed."""
+    """Return a problem if a process host lacks the release and cannot download it."""
     if candidate.capabilities.images or candidate.facts is None:
         return None
     if candidate.facts.pullable or str(version) in candidate.facts.versions:
@@ -161,7 +165,7 @@ def _missing_release_problem(
 def _members(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> tuple[MemberSpec, ...]:
-    """Members go to the hosts in turn; each host lends one block of ports."""
+    """Assign members to the hosts round-robin, with one port block per host."""
     count = request.size + request.extra_members
     names = request.member_names or default_member_names(count)
     blocks = {offer.name: _port_block(request, offer) for offer in chosen}
@@ -217,6 +221,6 @@ def _port_block(
 
 
 def _swaps_ports(pair: tuple[int, int], request: ClusterRequest) -> bool:
-    """Whether a port was named for clients that the pair has for peers, or so."""
+    """Return whether the request uses one of the pair's ports in the other role."""
     client, peer = pair
     return client in request.peer_ports or peer in request.client_ports

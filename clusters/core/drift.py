@@ -1,7 +1,7 @@
-"""The differences between a cluster and its definition, one line each, as a plan would
-fix them.
+"""Differences between a running cluster and its definition.
 
-The panel never fixes them by itself: the change may have been intended.
+Each is worded as the step that would fix it. The panel never fixes them by itself,
+because the change may have been intended.
 """
 
 from collections.abc import Iterator, Mapping
@@ -31,10 +31,10 @@ def describe_drift(
     known_id: int,
     next_version: str = "",
 ) -> tuple[Text, ...]:
-    """What was changed outside the panel, according to the hosts and to etcd. Members
-    may have the release already to which the panel leads them.
+    """Describe the changes made outside the panel, as hosts and etcd report them.
 
-    While the cluster reports an unaccepted ID, its member list is not compared.
+    Members may already run `next_version`, the target of an upgrade. While the cluster
+    reports an unaccepted ID, its member list is not compared.
     """
     if checked.found_id:
         message = say(
@@ -79,7 +79,7 @@ def _container_drift(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MembershipDrift:
-    """Members that somebody has added or removed by hand."""
+    """Members that were added or removed manually."""
 
     unknown: tuple[ListedMember, ...] = ()
     missing: tuple[str, ...] = ()
@@ -88,8 +88,11 @@ class MembershipDrift:
 def find_membership_drift(
     spec: ClusterSpec, checked: CheckedReports, known_id: int
 ) -> MembershipDrift:
-    """Compare etcd's member list. IDs in a restored cluster cannot be predicted, so its
-    members are recognized by their peer URLs."""
+    """Compare etcd's member list with the definition.
+
+    IDs in a restored cluster cannot be predicted, so its members are matched by peer
+    URL.
+    """
     reports = [r for r in checked.reports.values() if r.serves and r.members]
     if checked.found_id or not reports:
         return MembershipDrift()

@@ -1,6 +1,7 @@
-"""The address of a Docker engine, in the form that the Docker client accepts.
+"""Validation and normalization of Docker engine addresses.
 
-The scheme tcp, its port and the default socket may be left out, as with the client.
+As with the Docker client, the tcp scheme, its port and the default socket may be
+omitted.
 """
 
 import ipaddress
@@ -13,15 +14,15 @@ from clusters.core.text import quote, say
 DEFAULT_SOCKET = "/var/run/docker.sock"
 DEFAULT_PORT = 2375
 UNIX = "unix://"
-# Of these the client, and the panel, learns that an engine is reached over TLS.
+# Variables that tell the Docker client, and the panel, to use TLS.
 TLS_VARIABLES = ("DOCKER_CERT_PATH", "DOCKER_TLS_VERIFY", "DOCKER_TLS")
 
-# The client wants two slashes at least; hosts are stored with one, too.
+# The client needs at least two slashes, but stored hosts may have only one.
 _SOCKET = re.compile(r"unix:/+", re.IGNORECASE)
-# Linux takes no longer one for a socket.
+# The Linux limit for a socket path.
 _MAX_PATH_LENGTH = 107
 _HOST = re.compile(r"[\w.-]+|[\da-f:.]+(?:%[\w.-]+)?")
-# What people write in place of an address, and how it begins when it is one.
+# Common mistakes at the start of an address, and the correct prefix.
 _CORRECTIONS = (
     (re.compile(r"(?=/)"), UNIX),
     (re.compile(r"(?:https?|tcp):/{0,2}(?!/)"), "tcp://"),
@@ -30,7 +31,7 @@ _CORRECTIONS = (
 
 
 def engine_url(written: str) -> str:
-    """The whole address; BackendError, with what to write, when it is none."""
+    """Return the full address; raise BackendError with a hint if it is invalid."""
     host = written.strip()
     if not host:
         raise _invalid(host)
@@ -46,7 +47,7 @@ def engine_url(written: str) -> str:
 
 
 def is_local_url(url: str) -> bool:
-    """Whether nobody else can listen in on the way to an address over tcp."""
+    """Return whether a tcp address is on loopback, safe from eavesdropping."""
     host = urlsplit(url).hostname or ""
     if host == "localhost":
         return True
@@ -57,7 +58,7 @@ def is_local_url(url: str) -> bool:
 
 
 def _split(host: str) -> SplitResult:
-    """The parts of an address over a network; what has no scheme is one of tcp."""
+    """Split a network address; the scheme defaults to tcp."""
     if "://" not in host and host.startswith(("unix:", "ssh:")):
         raise _invalid(host)
     try:
@@ -98,7 +99,7 @@ def _invalid(host: str) -> BackendError:
 
 
 def _suggest_address(host: str) -> str:
-    """The address that is probably meant; what was written when none is."""
+    """Return the address that was probably meant, or the input unchanged."""
     for pattern, prefix in _CORRECTIONS:
         if found := pattern.match(host):
             return f"{prefix}{host[found.end() :]}"

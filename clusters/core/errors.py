@@ -1,12 +1,12 @@
-"""Every error the panel raises on purpose.
+"""Exceptions that the panel raises deliberately.
 
-PanelError             code, sentence, advice: fit for a screen
-|-- SpecError          the request is impossible: each problem stands at its field
-|-- ConflictError      something else holds the cluster, or the form is stale
-|-- NotFoundError      no such thing, or not yours
-|-- IdempotencyError   the same key came with another request
-`-- BackendError       a host, a discovery service or etcd said no
-    `-- Unavailable    it cannot be reached now: worth another try
+- PanelError: the base class, with a code, a message and advice for users
+- SpecError: the request is invalid; each problem names its field
+- ConflictError: another operation holds the cluster, or the form is stale
+- NotFoundError: the object does not exist or is not visible to the user
+- IdempotencyError: the same key came with a different request
+- BackendError: a host, a discovery service or etcd rejected the call
+- Unavailable: a BackendError for an unreachable backend; worth retrying
 """
 
 from collections.abc import Iterable, Mapping
@@ -18,9 +18,9 @@ from clusters.core.text import NOTHING, Text
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Problem:
-    """What is wrong with one field of a request.
+    """A validation error for one field of a request.
 
-    A problem that `can_accept` is a warning: naming its code in `accept` allows it.
+    With `can_accept` it is a warning, which listing its code in `accept` overrides.
     """
 
     field: str
@@ -30,7 +30,7 @@ class Problem:
 
 
 class PanelError(Exception):
-    """An anticipated failure whose message is fit for a screen."""
+    """An expected failure whose message can be shown to users."""
 
     def __init__(self, text: Text, *, code: str, advice: Text = NOTHING) -> None:
         self.text = text
@@ -40,7 +40,7 @@ class PanelError(Exception):
 
 
 class SpecError(PanelError):
-    """A definition that cannot be built, with a problem for each field."""
+    """An invalid request or definition, with its problems by field."""
 
     def __init__(self, problems: Iterable[Problem]) -> None:
         self.problems = tuple(problems)
@@ -63,7 +63,7 @@ class ConflictError(PanelError):
 
 
 class NotFoundError(PanelError):
-    """There is no such thing."""
+    """The requested object does not exist."""
 
 
 class IdempotencyError(PanelError):
@@ -71,8 +71,8 @@ class IdempotencyError(PanelError):
 
 
 class BackendError(PanelError):
-    """The world outside refused; trying the same again will not help."""
+    """An external system rejected the call; retrying will not help."""
 
 
 class Unavailable(BackendError):  # noqa: N818 (a state of the world, not a mistake)
-    """The world outside does not answer now; it may later."""
+    """An external system is unreachable; a retry may succeed."""

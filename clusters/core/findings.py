@@ -1,4 +1,4 @@
-"""Findings of the checks before a create, with their numbers."""
+"""Results of the preflight checks that run before a create."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -9,7 +9,7 @@ from clusters.core.text import NOTHING, Text
 
 
 class FindingLevel(StrEnum):
-    """What a finding means for the create."""
+    """The severity of a finding; BLOCK stops the create."""
 
     PASS = "pass"  # noqa: S105 (not a password)
     NOTE = "note"
@@ -19,7 +19,7 @@ class FindingLevel(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Finding:
-    """One line of a check."""
+    """One result of a preflight check."""
 
     code: str
     level: FindingLevel

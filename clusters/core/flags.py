@@ -1,7 +1,7 @@
-"""The command line of a member.
+"""Command-line flags of an etcd member.
 
-Options that decide bootstrap are flags, never environment: an unknown `ETCD_*`
-variable is only warned about, and the member would start alone.
+Bootstrap settings are passed as flags, never as environment variables: etcd only warns
+about an unknown `ETCD_*` variable, and the member would start alone.
 """
 
 import re
@@ -26,9 +26,9 @@ _ZAP_IS_DEFAULT = Version(3, 5, 0)
 def member_flags(
     spec: ClusterSpec, member: MemberSpec, data_dir: str, bootstrap: tuple[str, ...]
 ) -> tuple[str, ...]:
-    """Every flag of a member's first start and of each later one.
+    """Return all flags of a member, for its first and every later start.
 
-    `bootstrap` are those of the bootstrap mode; etcd ignores them once it has data.
+    `bootstrap` are the flags of the bootstrap mode; etcd ignores them once it has data.
     """
     return (
         *_address_flags(spec, member),
@@ -42,12 +42,12 @@ def member_flags(
 def start_flags(
     spec: ClusterSpec, member: MemberSpec, *, formed: bool
 ) -> tuple[str, ...]:
-    """What a member of a cluster that exists is told of the others; empty for a new
-    cluster, whose bootstrap mode says it.
+    """Return the bootstrap flags for a member of an existing cluster.
 
-    etcd ignores them once it has data. One whose data went meanwhile ends at once, for
-    nobody else is named whom it could ask: it neither makes an empty cluster nor joins
-    its own again, where its vote could be missed.
+    The result is empty for a new cluster, whose bootstrap mode supplies them. etcd
+    ignores these flags once it has data. A voter lists only itself, so it exits at once
+    if its data is gone: it neither forms an empty cluster nor rejoins having forgotten
+    its votes.
     """
     if member.role == Role.PROXY or not (formed or member.initial_cluster):
         return ()
@@ -58,7 +58,7 @@ def start_flags(
 
 
 def restore_flags(spec: ClusterSpec, member: MemberSpec, bump: int) -> tuple[str, ...]:
-    """The flags of `etcdutl snapshot restore`; see core.revisions for `bump`."""
+    """Return the `etcdutl snapshot restore` flags; see `revision_bump` for `bump`."""
     others = ",".join(f"{one.name}={spec.peer_url(one)}" for one in spec.voters)
     bump_flags = (f"--bump-revision={bump}", "--mark-compacted")
     return (
@@ -73,7 +73,7 @@ def restore_flags(spec: ClusterSpec, member: MemberSpec, bump: int) -> tuple[str
 def relocate_flag_paths(
     flags: Iterable[str], old_folder: str, new_folder: str
 ) -> tuple[str, ...]:
-    """The same flags when the folder that some of them name paths in has moved."""
+    """Rewrite the paths in flags after their folder has moved."""
     paths = (
         re.compile(rf"(--[\w-]+=){re.escape(old_folder)}(?=/)") if old_folder else None
     )

@@ -1,5 +1,4 @@
-"""Decide from the members' reports whether a cluster has formed, and how each member
-is."""
+"""Member and cluster status, and the check that a new cluster has formed."""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -12,13 +11,13 @@ from clusters.core.text import Text, say, say_count
 from clusters.core.topology import failures_left
 
 POLL_SECONDS = 0.02
-# All members serve but do not know all names yet: a matter of milliseconds.
+# Used once all members serve but do not know all names yet, which takes milliseconds.
 LAST_POLL_SECONDS = 0.005
 CRASH_LOOP_RESTARTS = 3
 
 
 class MemberStatus(StrEnum):
-    """What a member is, in one word."""
+    """The status of a member."""
 
     STARTED = "started"
     UNSTARTED = "unstarted"
@@ -30,7 +29,7 @@ class MemberStatus(StrEnum):
 
 
 class ClusterState(StrEnum):
-    """What a cluster is, in one word."""
+    """The overall state of a cluster."""
 
     HEALTHY = "healthy"
     DEGRADED = "degraded"
@@ -42,7 +41,7 @@ class ClusterState(StrEnum):
 
 
 def check_formation(spec: ClusterSpec, reports: Mapping[str, MemberReport]) -> Outcome:
-    """Whether a new cluster has formed as requested.
+    """Check whether a new cluster has formed as requested.
 
     Every member must answer a linearizable read, have the predicted IDs, and list
     exactly the planned members.
@@ -117,7 +116,7 @@ def _id_mismatch(name: str, predicted: int, real: int) -> Text | None:
 def member_status(
     instance: ObservedInstance | None, *, has_data: bool, report: MemberReport | None
 ) -> MemberStatus:
-    """The status of one member, from what its host and the member itself report."""
+    """Return a member's status from its instance state and its own report."""
     if report is not None and report.reachable:
         return MemberStatus.STARTED
     state = instance.state if instance is not None else None
@@ -131,7 +130,7 @@ def member_status(
 
 
 def describe_fault_tolerance(serving: int, size: int) -> Text:
-    """How many members serve, and how many more may fail."""
+    """Describe how many members serve and how many more may fail."""
     if serving == size == 1:
         return say("The only member is healthy; the cluster tolerates no failure.")
     return say_count(

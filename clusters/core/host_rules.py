@@ -1,4 +1,4 @@
-"""What stands against a host, or an address, for whoever wants members there."""
+"""Validation problems for the hosts and bind address chosen for members."""
 
 from collections.abc import Iterator, Mapping
 
@@ -26,7 +26,7 @@ def mixed_hosts_problem() -> Problem:
 
 
 def unusable_host_problems(candidate: HostCandidate) -> Iterator[Problem]:
-    """Nothing for one that can be used, or that nobody has looked at yet."""
+    """Yield a problem if the host was checked and found unusable."""
     if candidate.facts is None or candidate.facts.usable:
         return
     text = say(
@@ -41,7 +41,7 @@ def unusable_host_problems(candidate: HostCandidate) -> Iterator[Problem]:
 
 
 def exposed_address_problem(address: str, field: str) -> Problem:
-    """Of ports that others than this machine can reach."""
+    """Return the warning for ports that other machines can reach."""
     text = say(
         "Anyone who can reach {address} can read and write every key: there is no "
         "TLS and no authentication. Use 127.0.0.1, or accept "

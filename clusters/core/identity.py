@@ -1,4 +1,4 @@
-"""The identities that etcd will give itself, computed before anything starts.
+"""Prediction of the member and cluster IDs that etcd will generate.
 
 Source: server/etcdserver/api/membership/{member,cluster}.go of etcd 3.4-3.7.
 """
@@ -23,10 +23,10 @@ def cluster_id(member_ids: Iterable[int]) -> int:
 
 
 def as_hex(identity: int) -> str:
-    """The way etcdctl prints an identity: hexadecimal without leading zeros."""
+    """Format an ID as etcdctl does: hexadecimal without leading zeros."""
     return format(identity, "x")
 
 
 def as_hex_or_empty(identity: int) -> str:
-    """The same; empty while it depends on a token that is not made yet."""
+    """Format an ID, or return "" for 0, which means its token does not exist yet."""
     return as_hex(identity) if identity else ""

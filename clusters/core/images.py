@@ -1,4 +1,4 @@
-"""References of etcd images: repository, tag or digest, and the version they carry."""
+"""Parsing and validation of etcd image references."""
 
 import re
 from collections.abc import Iterator
@@ -7,8 +7,8 @@ from clusters.core.errors import Problem
 from clusters.core.releases import Version
 from clusters.core.text import say
 
-# Source: the reference grammar of github.com/distribution/reference.
-# Only a slash makes a port of the digits behind a colon: `etcd:35` has a tag.
+# Source: the reference grammar of github.com/distribution/reference. Digits after a
+# colon are a port only if a slash follows: `etcd:35` has a tag.
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
 _HOST = rf"(?:{_LABEL}(?:\.{_LABEL})*|\[[0-9A-Fa-f:]+\])(?::\d{{1,5}})?"
 _PART = r"[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*"
@@ -19,13 +19,13 @@ _REFERENCE = re.compile(
     rf"(?:@(?P<digest>{_DIGEST}))?",
     re.ASCII,
 )
-# Of the path alone: the host, the tag and the digest come on top.
+# Applies to the path alone, without host, tag and digest.
 _MAX_PATH_LENGTH = 255
 _MAX_REFERENCE_LENGTH = 1000
 
 
 def split_reference(reference: str) -> tuple[str, str, str] | None:
-    """(name, tag, digest) of an image reference, or None when it is not one."""
+    """Return (name, tag, digest), or None if the reference is invalid."""
     found = (
         _REFERENCE.fullmatch(reference)
         if len(reference) <= _MAX_REFERENCE_LENGTH
@@ -37,13 +37,13 @@ def split_reference(reference: str) -> tuple[str, str, str] | None:
 
 
 def image_version(reference: str) -> Version | None:
-    """The version that the tag names: `…/etcd:v3.6.17` carries 3.6.17."""
+    """Return the version in the tag, such as 3.6.17 for `…/etcd:v3.6.17`."""
     parts = split_reference(reference)
     return Version.parse(parts[1]) if parts and parts[1] else None
 
 
 def full_reference(image: str, repository: str, version: str) -> str:
-    """What is pulled: the image asked for, or the repository's image of a version."""
+    """Return the reference to pull: `image`, or the repository's for `version`."""
     if not image:
         return f"{repository}:v{version}"
     parts = split_reference(image)
@@ -52,7 +52,7 @@ def full_reference(image: str, repository: str, version: str) -> str:
 
 
 def image_problems(image: str, version: str) -> Iterator[Problem]:
-    """Whether an image reference can be used, and fits the version asked for."""
+    """Validate an image reference against the requested version."""
     if not image:
         return
     parts = split_reference(image)

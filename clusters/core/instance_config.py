@@ -9,10 +9,10 @@ from clusters.core.options import OPTIONS
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class InstanceConfig:
-    """Read back from the host, whether or not the member runs.
+    """An instance's settings as read from its host, whether or not it runs.
 
     A process has a `version`; a container has `images`, the references of its image.
-    `labels` are the user's own.
+    `labels` are those set by the user.
     """
 
     volume: str
@@ -30,7 +30,7 @@ class InstanceConfig:
 
     @property
     def options(self) -> dict[str, str | int | bool]:
-        """The etcd options among its flags."""
+        """Return the etcd options among the flags."""
         values = dict(flag.partition("=")[::2] for flag in self.flags)
         return {
             name: parse_flag_value(option, values[option.flag])

@@ -1,5 +1,4 @@
-"""The lines that connect services of a Compose file to a cluster that is no longer in
-it."""
+"""Compose snippets that connect client services to an imported cluster."""
 
 from collections.abc import Collection, Mapping, Sequence
 from ipaddress import ip_address
@@ -15,10 +14,10 @@ _OTHER_KEY = "etcd-cluster"
 def join_network_snippet(
     network: str, apps: Mapping[str, Sequence[str]], taken: Collection[str] = ()
 ) -> dict[str, Any]:
-    """Join the cluster's network.
+    """Return the snippet that adds the services to the cluster's network.
 
-    `apps` has the keys of the networks that each service is on already; `taken` are
-    all keys of networks in its file, for one may stand for another network there.
+    `apps` maps each service to the keys of its current networks. `taken` are all
+    network keys in the file, which may refer to other networks.
     """
     key = network if network not in taken else _OTHER_KEY
     named = {} if key == network else {"name": network}
@@ -32,11 +31,11 @@ def join_network_snippet(
 
 
 def host_network_snippet(apps: Collection[str]) -> dict[str, Any]:
-    """Have the network of their machine."""
+    """Return the snippet that puts the services on the host's network."""
     return {"services": {app: {"network_mode": "host"} for app in apps}}
 
 
 def needs_host_network(spec: ClusterSpec) -> bool:
-    """Whether processes listen where a container finds only itself."""
+    """Return whether members listen on loopback, out of reach of containers."""
     addresses = (ip_address(spec.dial_address(member)) for member in spec.members)
     return not spec.capabilities.networks and any(a.is_loopback for a in addresses)

@@ -1,7 +1,7 @@
-"""Retention: which snapshots expire, when, and which the disk cap may delete.
+"""Snapshot retention: which snapshots expire, and which the disk cap may delete.
 
 Only scheduled snapshots are thinned: the newest of each of the last N hours, days and
-weeks that have any is kept. All times are seconds since 1970, UTC.
+weeks that have any is kept. All times are Unix timestamps.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -14,7 +14,7 @@ _HOUR = 3600
 _DAY = 24 * _HOUR
 # 1970 began on a Thursday, weeks begin on a Monday.
 _THURSDAY = 3 * _DAY
-# Seven days are promised from the end of the change; the snapshot precedes its start.
+# Seven days are guaranteed after the change ends; the snapshot precedes its start.
 SAFETY_SECONDS = 8 * _DAY
 KEY_DROP_SECONDS = 30 * _DAY
 _SAFETY = (
@@ -26,7 +26,7 @@ _SAFETY = (
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RetentionRule:
-    """How many hours, days and weeks are covered by a snapshot each."""
+    """The number of hourly, daily and weekly snapshots to retain."""
 
     hourly: int = 24
     daily: int = 7
@@ -34,7 +34,7 @@ class RetentionRule:
 
     @property
     def periods(self) -> tuple[tuple[int, int], ...]:
-        """The length of each period in seconds, and how many of them are covered."""
+        """Return each period's length in seconds and its number of snapshots."""
         return ((_HOUR, self.hourly), (_DAY, self.daily), (7 * _DAY, self.weekly))
 
 
@@ -54,7 +54,7 @@ class RetentionEntry:
 
 
 def key_drops(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
-    """Snapshots whose successor lost a third of the keys or more, and when that was."""
+    """Map snapshots whose successor lost at least a third of the keys to that time."""
     found = {
         older.key: newer.at
         for newer, older in pairwise(_newest_first(snapshots))
@@ -66,7 +66,7 @@ def key_drops(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
 def select_expired(
     snapshots: Collection[RetentionEntry], rule: RetentionRule, now: float
 ) -> tuple[RetentionEntry, ...]:
-    """The snapshots of one cluster that have expired, oldest first."""
+    """Return one cluster's expired snapshots, oldest first."""
     retained = _protected(snapshots)
     for seconds, count in rule.periods:
         retained |= set(_newest_per_period(snapshots, seconds)[:count])
@@ -83,9 +83,10 @@ def select_expired(
 def predict_expiry(
     snapshots: Collection[RetentionEntry], rule: RetentionRule, hours: int, now: float
 ) -> dict[str, float]:
-    """When snapshots expire if one is taken every `hours`; permanent ones are left out.
+    """Return when each snapshot expires if one is taken every `hours`.
 
-    The newest one, the newest tested one and those in use stay beyond that time.
+    Permanent snapshots are omitted. The newest one, the newest verified one and those
+    in use are retained beyond that time.
     """
     times = {key: max(at, now) for key, at in _earliest_expiry(snapshots).items()}
     scheduled = _scheduled(snapshots)
@@ -109,10 +110,10 @@ def predict_expiry(
 def select_expendable(
     snapshots: Collection[RetentionEntry], now: float
 ) -> list[RetentionEntry]:
-    """The snapshots of one cluster that the disk cap may delete, oldest first.
+    """Return one cluster's snapshots that the disk cap may delete, oldest first.
 
-    Of those before a drop in keys it spares the latest and the fullest, so a cluster
-    whose key count fluctuates cannot fill the cap for all others.
+    Of those before a drop in keys, only the latest and the fullest are spared, so a
+    cluster whose key count fluctuates cannot fill the cap for all others.
     """
     retained, drops = _protected(snapshots), key_drops(snapshots)
     before_drop = [
@@ -136,9 +137,10 @@ def select_over_cap(
     now: float,
     exempt: Collection[str] = (),
 ) -> tuple[RetentionEntry, ...]:
-    """What the cap of `cap` bytes deletes: always the oldest of the largest user.
+    """Return the snapshots to delete to get below `cap` bytes.
 
-    If the cap cannot be met anyway, clusters within an equal share of it lose nothing.
+    The oldest snapshot of the cluster that uses the most space goes first. If the cap
+    cannot be met anyway, clusters within an equal share of it lose nothing.
     """
     used = {cluster: total_size(snapshots) for cluster, snapshots in clusters.items()}
     excess = sum(used.values()) - cap
@@ -165,7 +167,7 @@ def total_size(snapshots: Iterable[RetentionEntry]) -> int:
 
 
 def _protected(snapshots: Collection[RetentionEntry]) -> set[str]:
-    """What neither retention nor the cap deletes, whatever its age."""
+    """Return the keys that neither retention nor the cap may delete."""
     ordered = _newest_first(snapshots)
     verified = [snapshot for snapshot in ordered if snapshot.verified]
     held = [snapshot for snapshot in snapshots if snapshot.pinned or snapshot.in_use]
@@ -175,7 +177,7 @@ def _protected(snapshots: Collection[RetentionEntry]) -> set[str]:
 
 
 def _earliest_expiry(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
-    """For each snapshot that can expire, the time before which it does not."""
+    """Return the earliest expiry time of each snapshot that can expire."""
     drops = key_drops(snapshots)
     return {
         snapshot.key: max(
@@ -216,7 +218,7 @@ def _newest_per_period(
 
 
 def _after_periods(due: float, interval: int, seconds: int, count: int) -> float:
-    """When the schedule has covered `count` more periods than the one of `due`."""
+    """Return when the schedule has covered `count` periods after that of `due`."""
     if interval >= seconds or not count:
         return due + count * interval
     start = (_period(due, seconds) + count) * seconds - _THURSDAY

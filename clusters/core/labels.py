@@ -11,7 +11,7 @@ from clusters.core.names import LABEL
 def object_labels(
     *, installation: str, cluster: str, operation: str, fence: int
 ) -> dict[str, str]:
-    """Whose it is: on every network, volume and container."""
+    """Return the ownership labels for a network, volume or container."""
     return {
         f"{LABEL}.installation": installation,
         f"{LABEL}.cluster": cluster,
@@ -21,6 +21,6 @@ def object_labels(
 
 
 def spec_hash(settings: Mapping[str, Any]) -> str:
-    """A short hash of everything that makes an instance what it is."""
+    """Return a short hash of the settings that define an instance."""
     canonical = json.dumps(settings, sort_keys=True, separators=(",", ":"))
     return hashlib.sha256(canonical.encode()).hexdigest()[:16]

@@ -1,9 +1,8 @@
-"""How exported members start without the panel: statically, with their present
-identities.
+"""Flags and containers with which exported members run without the panel.
 
-All members are known by now, whatever the bootstrap mode was. etcd computes the same
-IDs when the token of the first start (for v2 discovery, the whole discovery URL) is
-used as the cluster token.
+They always start statically, since all members are known by then. etcd computes the
+same IDs if the original token (for v2 discovery, the whole discovery URL) is used as
+the cluster token.
 """
 
 from dataclasses import replace
@@ -20,19 +19,19 @@ from clusters.core.spec import (
     Role,
 )
 
-# What the official image is called where nobody named another.
+# The official image, used unless another repository is configured.
 DEFAULT_REPOSITORY = "quay.io/coreos/etcd"
 
 
 def static_flags(
     spec: ClusterSpec, member: MemberSpec, data_dir: str
 ) -> tuple[str, ...]:
-    """The whole command line of a member after `etcd`."""
+    """Return all etcd flags of an exported member."""
     return member_flags(spec, member, data_dir, static_bootstrap(spec, member))
 
 
 def static_bootstrap(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    """The flags that take the place of those of the bootstrap mode."""
+    """Return the static flags that replace those of the bootstrap mode."""
     peers = ",".join(f"{m.name}={spec.peer_url(m)}" for m in spec.voters)
     if member.role == Role.PROXY:
         return "--proxy=on", f"--initial-cluster={peers}"
@@ -46,9 +45,9 @@ def static_bootstrap(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
 def build_standalone_container(
     spec: ClusterSpec, member: MemberSpec, repository: str = ""
 ) -> Container:
-    """The container of a member that the panel does not look after.
+    """Return the container of an exported member.
 
-    That of a process shares the network of its host, where it is reached as before.
+    A former process uses the host's network, so its address does not change.
     """
     name, command = spec.instance(member), static_flags(spec, member, DATA_DIR)
     container = Container(
@@ -70,7 +69,7 @@ def build_standalone_container(
         address=member.address if _has_external_zone(spec) else "",
         bind_address=spec.bind_address,
         published={CLIENT_PORT: member.client_port, PEER_PORT: member.peer_port},
-        # The panel's own name server goes with the panel, and nothing needs it.
+        # The panel's name server is not exported, and nothing needs it.
         name_servers=() if spec.has_own_dns else spec.ticket.name_servers,
         labels=spec.labels,
         bounds=replace(container.bounds, memory=spec.memory, cpus=spec.cpus),
@@ -78,10 +77,10 @@ def build_standalone_container(
 
 
 def network_subnet(spec: ClusterSpec) -> str:
-    """The subnet in which members have addresses that somebody's zone names."""
+    """Return the subnet if an external DNS zone has the members' addresses."""
     return spec.ticket.subnet if _has_external_zone(spec) else ""
 
 
 def _has_external_zone(spec: ClusterSpec) -> bool:
-    """Such a zone goes on naming the members after they have left."""
+    """Return whether an external DNS zone, which outlives the panel, is used."""
     return bool(spec.ticket.domain) and not spec.has_own_dns

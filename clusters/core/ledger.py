@@ -1,4 +1,4 @@
-"""What a cluster survives before, during and after its members change."""
+"""Fault tolerance of a cluster before, during and after a change of members."""
 
 from collections import Counter
 from collections.abc import Collection, Iterator
@@ -8,7 +8,7 @@ from clusters.core.plan import Plan, StepKind
 from clusters.core.spec import ClusterSpec
 from clusters.core.topology import failures_left, quorum
 
-# etcd adds nobody for so long after the start of a voter.
+# etcd rejects new members for this long after a voter starts.
 _SETTLING_SECONDS = 5
 _COPY_BYTES_PER_SECOND = 50 * 1024**2
 _STEP_SECONDS = {
@@ -20,9 +20,10 @@ _STEP_SECONDS = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class QuorumState:
-    """So many voters, of which `needed` must serve; `survives` more may fail.
+    """The quorum at one moment: `needed` of `voters` must serve.
 
-    `on_one_host` voters at most fail together with their host.
+    `survives` more voters may fail. `on_one_host` is the largest number of voters that
+    share a host.
     """
 
     voters: int
@@ -34,7 +35,7 @@ class QuorumState:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class FaultTolerance:
-    """The three moments that matter to whoever presses the button."""
+    """The quorum before, during and after a change."""
 
     now: QuorumState
     during: QuorumState
@@ -52,8 +53,11 @@ class FaultTolerance:
 def compute_fault_tolerance(
     current: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
 ) -> FaultTolerance:
-    """Of a plan that leads from one definition to another; `serving` are the names of
-    the members that serve now. The worst moment on the way stands for all of them."""
+    """Simulate a plan that leads from the current to the target definition.
+
+    `serving` names the members that serve now. `during` is the worst intermediate
+    state.
+    """
     first, *others = _quorum_states(current, target, serving, plan)
     between = others[:-1] or others or [first]
     worst = min(reversed(between), key=lambda each: (each.has_quorum, each.survives))
@@ -63,7 +67,7 @@ def compute_fault_tolerance(
 
 
 def estimate_seconds(plan: Plan, db_size: int) -> int:
-    """About how long a change takes, once its images are there."""
+    """Estimate the duration of a change, excluding image downloads."""
     joins = sum(step.kind == StepKind.JOIN_CLUSTER for step in plan)
     moved = joins + sum(step.kind == StepKind.DEFRAGMENT for step in plan)
     copies = moved * db_size // _COPY_BYTES_PER_SECOND
@@ -74,7 +78,7 @@ def estimate_seconds(plan: Plan, db_size: int) -> int:
 def _quorum_states(
     current: ClusterSpec, target: ClusterSpec, serving: Collection[str], plan: Plan
 ) -> Iterator[QuorumState]:
-    """The state at the start, and after each step that changes it."""
+    """Yield the initial state and the state after each step that changes it."""
     hosts = {member.name: member.host for member in (*current.members, *target.members)}
     voters = {m.name for m in current.peers if m.counts and not m.waits_to_join}
     alive = voters.intersection(serving)

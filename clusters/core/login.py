@@ -1,11 +1,11 @@
-"""The login of the panel to a cluster whose own authentication is on."""
+"""The panel's credentials for a cluster with authentication enabled."""
 
 from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EtcdLogin:
-    """A user of etcd itself; the password is never printed."""
+    """An etcd user and password; the password is never printed."""
 
     user: str
     password: str = field(repr=False)

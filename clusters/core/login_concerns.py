@@ -1,4 +1,4 @@
-"""What the panel can do where a cluster wants a login: it is no fault of either."""
+"""Informational health issues for clusters with authentication enabled."""
 
 from collections.abc import Iterator, Mapping
 
@@ -10,8 +10,11 @@ from clusters.core.text import Text, say
 def find_auth_issues(
     reports: Mapping[str, MemberReport], *, has_login: bool, is_undecryptable: bool
 ) -> Iterator[HealthIssue]:
-    """One, if authentication is on. `is_undecryptable`: the panel has a login that it cannot
-    read any more. One that was not answered in time is not refused."""
+    """Yield one issue if authentication is enabled.
+
+    `is_undecryptable` means the stored credentials can no longer be read. A login that
+    timed out does not count as refused.
+    """
     protected = [
         report for report in reports.values() if report.serves and report.wants_login
     ]

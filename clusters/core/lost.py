@@ -1,4 +1,4 @@
-"""Members whose data is missing or unreadable: how to describe them, and what to do."""
+"""Detection, messages and advice for members with missing or unreadable data."""
 
 from enum import StrEnum
 
@@ -11,7 +11,7 @@ from clusters.core.topology import quorum
 CODE = "member_lost"
 DATA_REMOVED = "data_removed"
 DATA_UNREADABLE = "data_unreadable"
-# Causes by which a member's data is as good as gone.
+# Causes that make a member's data unusable.
 DATA_LOSS_CAUSES = frozenset(
     {"data_damaged", "already_bootstrapped", "member_was_removed"}
 )
@@ -23,7 +23,7 @@ REPLACE_ADVICE = say(
 
 
 class DataLossRemedy(StrEnum):
-    """What helps a cluster in which members have lost their data."""
+    """The remedy for a cluster in which members have lost their data."""
 
     REPLACE = "replace"
     RECOVER = "recover"
@@ -31,16 +31,16 @@ class DataLossRemedy(StrEnum):
 
 
 def is_lost(status: str, cause: str) -> bool:
-    """Only a copy of the others' data brings such a member back."""
+    """Return whether the member needs a new copy of the data from the others."""
     return status == MemberStatus.LOST or cause in DATA_LOSS_CAUSES
 
 
 def find_data_volume(
     spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> ObservedVolume | None:
-    """The volume with a member's data; None when the data is gone.
+    """Return the volume with a member's data, or None if the data is gone.
 
-    Data that cannot be read at the moment counts as present.
+    Data that is temporarily unreadable counts as present.
     """
     if member.waits_to_join:
         return None
@@ -49,15 +49,16 @@ def find_data_volume(
     if volume is None or volume.read_error:
         return volume
     is_owned = volume.belongs_to(observed.installation, spec.name)
-    # A proxy has none, and a learner gets its own from the others.
+    # A proxy has no data, and a learner copies it from the others.
     is_empty = volume.holds_data is False and member.role == Role.VOTER
     return volume if is_owned and not is_empty else None
 
 
 def describe_lost_data(spec: ClusterSpec, member: MemberSpec) -> Text:
-    """A member must not restart empty: it may have voted, and would break its promise.
+    """Explain why a member without its data is not started.
 
-    See https://etcd.io/docs/v3.6/op-guide/failures/
+    It must not restart empty, because it would have forgotten its votes. See
+    https://etcd.io/docs/v3.6/op-guide/failures/
     """
     if member.waits_to_join:
         return say(
@@ -73,7 +74,7 @@ def describe_lost_data(spec: ClusterSpec, member: MemberSpec) -> Text:
 
 
 def choose_data_loss_remedy(*, voters: int, serving: int, lost: int) -> DataLossRemedy:
-    """The one decision behind the banner, the list, the member table and the button."""
+    """Choose the remedy shown in the banner, list, member table and button."""
     if voters > 1 and serving >= quorum(voters - 1):
         return DataLossRemedy.REPLACE
     return (
@@ -84,7 +85,7 @@ def choose_data_loss_remedy(*, voters: int, serving: int, lost: int) -> DataLoss
 
 
 def data_loss_advice(remedy: DataLossRemedy, names: str) -> Text:
-    """`names` are the members that have lost their data."""
+    """Return the advice for a remedy; `names` are the members that lost data."""
     if remedy == DataLossRemedy.REPLACE:
         return say(
             "Replace {names}: a new member copies the data from the others.",
@@ -101,7 +102,7 @@ def data_loss_advice(remedy: DataLossRemedy, names: str) -> Text:
 
 
 def describe_next_start(is_repair_paused: bool) -> Text:  # noqa: FBT001 (what a cluster says of itself)
-    """What the panel does once the data is there again."""
+    """Describe what the panel does once the data is back."""
     if is_repair_paused:
         return say(
             "Automatic repair is paused: the panel starts the member after you resume "
@@ -111,8 +112,7 @@ def describe_next_start(is_repair_paused: bool) -> Text:  # noqa: FBT001 (what a
 
 
 def describe_removed_data(spec: ClusterSpec, member: MemberSpec) -> Text:
-    """For a running member without its data: etcd continues on the files that it has
-    open."""
+    """Describe a member whose data was deleted but that still runs on open files."""
     return say(
         "It is still running, but its data was deleted from {volume} on {host}. The "
         "remaining data is lost when it stops, and the panel does not restart it.",

@@ -1,5 +1,4 @@
-"""Discovery: stores, the settings that members get from them, and what was seen of
-both."""
+"""Data types for discovery: member settings, stores, tokens and DNS records."""
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
@@ -11,14 +10,14 @@ V2_KEYS = "/v2/keys"
 
 
 class StoreProtocol(StrEnum):
-    """How members register in a discovery store."""
+    """The discovery protocol of a store."""
 
     V2 = "v2"
     V3 = "v3"
 
 
 class DnsKind(StrEnum):
-    """Who keeps the zone of a cluster that meets by SRV records."""
+    """The manager of the DNS zone for SRV discovery: the panel or the user."""
 
     MANAGED = "managed"
     EXTERNAL = "external"
@@ -26,13 +25,13 @@ class DnsKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DiscoveryConfig:
-    """The discovery settings of the members: for one cluster and one attempt.
+    """The members' discovery settings, for one cluster and one attempt.
 
-    Which fields are set depends on the mode. `url` is the whole discovery URL of v2 and
-    of the public service, identical for every member. `token` and `endpoints` belong to
-    v3; with v2, `endpoints` are where members reach the store. `is_own`: a user
+    The mode determines which fields are set. `url` is the full discovery URL for v2 and
+    the public service, identical for every member. `token` and `endpoints` belong to
+    v3; with v2, `endpoints` are where members reach the store. `is_own` means a user
     supplied the token, so the panel must not replace it. `attach_on` is the host on
-    which the store's container joins the cluster's network for the bootstrap.
+    which the store's container joins the cluster's network during bootstrap.
     """
 
     store: str = ""
@@ -74,10 +73,10 @@ class Registration:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedToken:
-    """A token as its store shows it, in the order of registration.
+    """A token's state in its store, with registrations in order.
 
-    `size` is the text of its size key as it is, None when there is none; "0" and "abc"
-    are possible.
+    `size` is the raw text of the size key, which may be "0" or "abc", or None if there
+    is no such key.
     """
 
     size: str | None
@@ -90,7 +89,7 @@ class ObservedToken:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedStore:
-    """What a discovery store said of itself. `clock_ahead` is in seconds."""
+    """The version and clock of a discovery store. `clock_ahead` is in seconds."""
 
     version: str = ""
     clock_ahead: float | None = None
@@ -98,9 +97,9 @@ class ObservedStore:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoreAccess:
-    """How the panel, and for v3 a member, identifies itself to a store.
+    """Credentials for a store, used by the panel and, for v3, by members.
 
-    Certificates and the key are PEM texts; all empty: plain http.
+    Certificates and the key are PEM text. If all fields are empty, plain http is used.
     """
 
     user: str = ""
@@ -112,7 +111,7 @@ class StoreAccess:
 
     @property
     def files(self) -> dict[str, str]:
-        """The texts that a member is given as files, by the files' names."""
+        """Return the PEM files to give to a member, by file name."""
         texts = {"ca": self.ca, "cert": self.cert, "key": self.key}
         return {name: text for name, text in texts.items() if text}
 
@@ -122,7 +121,7 @@ ANONYMOUS_ACCESS = StoreAccess()
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SrvRecord:
-    """One SRV record: where a service of a domain is. Names have no trailing dot."""
+    """One SRV record. Names have no trailing dot."""
 
     name: str
     target: str

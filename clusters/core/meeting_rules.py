@@ -1,4 +1,4 @@
-"""Rules for the discovery settings of a request.
+"""Validation of the discovery settings of a request.
 
 Each rule yields problems for the fields of the request's `discovery`.
 """
@@ -49,7 +49,7 @@ def discovery_problems(
     candidates: Mapping[str, HostCandidate],
     resources: DiscoveryResources,
 ) -> Iterator[Problem]:
-    """Everything wrong with how the members are to meet."""
+    """Yield all problems with the request's discovery settings."""
     mode = BootstrapMode(request.bootstrap)
     yield from _unused_field_problems(request, mode)
     yield from _extra_member_problems(request)
@@ -77,9 +77,9 @@ def discovery_problems(
 def version_compatibility_problems(
     request: ClusterRequest, version: Version
 ) -> Iterator[Problem]:
-    """Why a release does not fit the mode, the proxies or the store asked for."""
+    """Yield problems if the release lacks the requested mode, proxies or store."""
     if request.bootstrap not in set(BootstrapMode):
-        return  # which is refused as such
+        return  # reported by another rule
     mode = BootstrapMode(request.bootstrap)
     if found := check_mode_support(mode, version):
         yield _problem("bootstrap", found.code, found.text)
@@ -92,7 +92,7 @@ def version_compatibility_problems(
 
 
 def is_compatible_version(request: ClusterRequest, version: Version) -> bool:
-    """Whether members of a release can do what the request asks."""
+    """Return whether the release supports everything the request needs."""
     return not any(True for _ in version_compatibility_problems(request, version))
 
 
@@ -172,7 +172,7 @@ def _unreachable_store_message(name: str) -> Text:
 def _url_problems(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
-    """A discovery URL that a person brings."""
+    """Validate a user-supplied discovery URL."""
     discovery = request.discovery
     if not discovery.url:
         return

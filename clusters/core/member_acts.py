@@ -1,4 +1,4 @@
-"""What a person would best do next about members that do not serve."""
+"""Recommended actions for members that are not serving."""
 
 import shlex
 from collections.abc import Callable, Mapping, Sequence
@@ -23,7 +23,10 @@ from clusters.core.text import Text, say, say_count
 
 
 def recommend_for_members(situation: ClusterSituation) -> RecommendedAction | None:
-    """Lost data first, then known causes, then what stopped, then what is silent."""
+    """Recommend an action for the most urgent member that is down.
+
+    The order is: lost data, known causes, stopped members, unresponsive members.
+    """
     if not situation.down:
         return None
     if not situation.has_formed:
@@ -35,7 +38,7 @@ def recommend_for_members(situation: ClusterSituation) -> RecommendedAction | No
     if known is not None:
         return _BY_CAUSE[known.cause](situation, known)
     stopped = [voter for voter in down if voter.is_stopped]
-    # One that waits for members of a host that is away says nothing of the reason.
+    # Prefer members on unreachable hosts: the others may only be waiting for them.
     unreachable = [voter for voter in down if not voter.is_host_usable]
     return (
         _for_stopped(situation, stopped)
@@ -47,7 +50,7 @@ def recommend_for_members(situation: ClusterSituation) -> RecommendedAction | No
 def recommend_snapshot(
     situation: ClusterSituation, voter: ObservedVoter
 ) -> RecommendedAction:
-    """Of a member whose data may be the last there is."""
+    """Recommend a snapshot of a member that may have the last copy of the data."""
     return RecommendedAction(
         offer=ActionKind.TYPE,
         words=say("Save a snapshot of {member}", member=voter.spec.name),
@@ -60,7 +63,7 @@ def recommend_snapshot(
 def recommend_port_check(
     voters: Sequence[ObservedVoter], ports: Sequence[int]
 ) -> RecommendedAction:
-    """Name the program at ports that members need."""
+    """Recommend finding the program that holds the members' ports."""
     first = voters[0].spec
     return RecommendedAction(
         offer=ActionKind.TYPE,
@@ -80,7 +83,7 @@ def recommend_port_check(
 
 
 def _for_unformed_cluster(situation: ClusterSituation) -> RecommendedAction:
-    """A cluster that was never whole is not repaired: its create is done again."""
+    """Recommend repeating the create: a cluster that never formed is not repaired."""
     if situation.unfinished:
         return RecommendedAction(
             offer=ActionKind.RETRY,
@@ -97,7 +100,7 @@ def _for_unformed_cluster(situation: ClusterSituation) -> RecommendedAction:
 
 
 def _for_lost_data(situation: ClusterSituation) -> RecommendedAction | None:
-    """None if no data is lost or unusable, or other members must come back first."""
+    """Recommend an action for lost data; None if others must be restarted first."""
     lost = [voter for voter in situation.down if is_lost(voter.status, voter.cause)]
     if not lost:
         return _for_unusable_data(situation)
@@ -123,7 +126,7 @@ def _for_lost_data(situation: ClusterSituation) -> RecommendedAction | None:
 
 
 def _for_unusable_data(situation: ClusterSituation) -> RecommendedAction | None:
-    """Intact data that this release of etcd refuses; the member's log says why."""
+    """Recommend reading the log of a member whose data this release rejects."""
     voter = next(
         (voter for voter in situation.down if voter.cause in PERMANENT_CAUSES), None
     )
@@ -177,7 +180,7 @@ def _for_stopped(
 
 
 def _investigate(voter: ObservedVoter) -> RecommendedAction:
-    """What is there and does not serve."""
+    """Recommend checking the log or the host of a member that does not serve."""
     if voter.is_host_usable:
         return _show_member(voter, _investigation_label(voter))
     label = say("Check the host {host}", host=voter.spec.host)
@@ -193,7 +196,7 @@ def _investigation_label(voter: ObservedVoter) -> Text:
 
 
 def _show_member(voter: ObservedVoter, label: Text) -> RecommendedAction:
-    """The table says of each member what is known, with its last log lines."""
+    """Link to the member table, which shows the status and last log lines."""
     return RecommendedAction(
         offer=ActionKind.MEMBER, words=label, member=voter.spec.name
     )

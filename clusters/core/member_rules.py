@@ -1,7 +1,7 @@
-"""What stands against a change of a cluster's members.
+"""Validation of changes to a cluster's members.
 
-It is asked at each door by what was last seen, and again by the worker by what the
-members say then.
+Each interface validates against the last observation, and the worker validates again
+with fresh reports.
 """
 
 from collections import Counter
@@ -24,15 +24,15 @@ from clusters.core.text import Text, say
 from clusters.core.topology import MAX_SIZE, SIZES
 
 BREAKS_QUORUM = "breaks_quorum"
-# From so many voters on, newer releases add a member while another one is down.
+# From this many voters on, newer releases can add a member while another is down.
 _MIN_VOTERS_TO_ADD_WHILE_DOWN = 5
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedMembers:
-    """Members by name: who serves, who runs, who has lost its data, and who leads.
+    """Names of the members that serve, run, have lost their data, or lead.
 
-    `releases` are those that they run.
+    `releases` are the etcd versions that they run.
     """
 
     serving: frozenset[str] = frozenset()
@@ -45,8 +45,11 @@ class ObservedMembers:
 def quorum_problems(
     tolerance: FaultTolerance, *, can_accept: bool
 ) -> Iterator[Problem]:
-    """Whether the cluster would stand still on the way. etcd itself refuses that of
-    changes of the member list, so there is nothing to accept."""
+    """Yield a problem if the cluster has no quorum or would lose it.
+
+    etcd itself rejects membership changes that break the quorum, so those cannot be
+    accepted.
+    """
     if not tolerance.now.has_quorum:
         text = say("The cluster has no quorum. Start its members first.")
         yield _problem("members", "no_quorum", text)
@@ -72,7 +75,7 @@ def _quorum_loss_message(worst: QuorumState, now: QuorumState) -> Text:
 
 
 def size_problems(spec: ClusterSpec, size: int, field: str) -> Iterator[Problem]:
-    """Whether a cluster can have so many voters."""
+    """Validate the number of voters."""
     if spec.serves:
         text = say(
             "{name} is a discovery store, which always has exactly one member.",
@@ -85,7 +88,7 @@ def size_problems(spec: ClusterSpec, size: int, field: str) -> Iterator[Problem]
 
 
 def resize_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
-    """The same for a resize, whose goal is an odd size."""
+    """Validate the target size of a resize, which must be odd."""
     yield from size_problems(spec, size, "size")
     if 1 <= size <= MAX_SIZE and size not in SIZES:
         text = say(
@@ -98,7 +101,7 @@ def resize_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
 
 
 def even_size_problems(size: int) -> Iterator[Problem]:
-    """Adding or removing one may end at an even size."""
+    """Warn if adding or removing a member results in an even size."""
     if size % 2 == 0:
         text = say(
             "With {size} voters the cluster survives no more failures than with "
@@ -115,7 +118,7 @@ def joining_problems(
     hosts: Sequence[str],
     candidates: Mapping[str, HostCandidate],
 ) -> Iterator[Problem]:
-    """Whether somebody can join now, and on these hosts."""
+    """Check that members can join now, and on these hosts."""
     voters = [member.name for member in spec.voters if member.counts]
     down = [name for name in voters if name not in observed.serving]
     can_add_while_down = (
@@ -137,7 +140,7 @@ def joining_problems(
 def get_eligible_hosts(
     spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> tuple[str, ...]:
-    """The hosts on which a new member of the cluster can run."""
+    """Return the hosts on which a new member of the cluster can run."""
     return tuple(
         h for h in sorted(candidates) if not any(_host_problems(spec, h, candidates))
     )
@@ -164,7 +167,7 @@ def _host_problems(
 
 
 def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
-    """Of a newcomer; the panel chooses one where there is none."""
+    """Validate a new member's name; if it is empty, the panel chooses one."""
     if name and not is_dns_label(name):
         yield _problem("name", "name_invalid", dns_label_message())
     elif any(member.name == name for member in spec.members):
@@ -195,7 +198,7 @@ def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]
 def move_leader_problems(
     member: MemberSpec, observed: ObservedMembers
 ) -> Iterator[Problem]:
-    """etcd waits for a leader that does not answer, and writes nothing meanwhile."""
+    """Check that the member can lead; writes block while etcd waits for it."""
     if member.role != Role.VOTER:
         text = say(
             "{name} is not a voting member, so it cannot be the leader.",
@@ -231,7 +234,7 @@ def stopping_problems(
 
 
 def get_restart_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
-    """All voters that run, one by one. The leader comes last, so it moves once."""
+    """Return the running voters with the leader last, so leadership moves once."""
     running = [
         m.name for m in spec.voters if m.name in observed.running and not m.is_stopped
     ]
@@ -239,7 +242,7 @@ def get_restart_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str
 
 
 def get_rollout_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
-    """Those that stand still first, then all others in turn."""
+    """Return all members: those that are not running voters, then the restart order."""
     running = get_restart_order(spec, observed)
     return (*(m.name for m in spec.members if m.name not in running), *running)
 
@@ -247,7 +250,7 @@ def get_rollout_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str
 def all_serve_problems(
     spec: ClusterSpec, observed: ObservedMembers
 ) -> Iterator[Problem]:
-    """Whoever is not meant to stand still must serve before others restart."""
+    """Require all members not stopped by a user to serve before others restart."""
     expected = [m.name for m in spec.peers if not m.is_stopped]
     down = ", ".join(name for name in expected if name not in observed.serving)
     if down:
@@ -258,8 +261,11 @@ def all_serve_problems(
 def choose_members_to_remove(
     spec: ClusterSpec, count: int, observed: ObservedMembers
 ) -> tuple[str, ...]:
-    """Who goes when nobody is named: whoever is down, then from the fullest host, the
-    newest first and the leader last."""
+    """Choose the members to remove when the user names none.
+
+    Members that are down go first, then those on the fullest host, the newest first and
+    the leader last.
+    """
     staying = [member for member in spec.peers if member.counts]
     removed: list[str] = []
     while len(removed) < count:

@@ -1,11 +1,11 @@
-"""Names of clusters and members, and of what they own on a host."""
+"""Names of clusters, members and their containers, networks and volumes."""
 
 import re
 
 # RFC 1123 label, at most 40 characters; it becomes part of host names.
 DNS_LABEL = re.compile(r"[a-z]([-a-z0-9]{0,38}[a-z0-9])?")
 
-# Words that a path, a host name or a member of the panel itself already uses.
+# Names already used by the panel's URL paths, host names or own services.
 RESERVED = frozenset(
     {"new", "import", "export", "localhost", "host", "etcdpanel", "default", "none"}
 )
@@ -18,7 +18,7 @@ def is_dns_label(name: str) -> bool:
 
 
 def instance_name(cluster: str, member: str) -> str:
-    """The container of a member, unique on its engine."""
+    """Return the name of a member's container, unique on its engine."""
     return f"{cluster}-{member}"
 
 
@@ -35,7 +35,7 @@ def store_volume_name(store: str) -> str:
 
 
 def dns_instance_name(cluster: str) -> str:
-    """The container of the cluster's own name server."""
+    """Return the container name of the cluster's own name server."""
     return f"{cluster}-dns"
 
 

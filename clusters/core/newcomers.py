@@ -1,4 +1,4 @@
-"""Choose name, host, ports and address of members that are to join a cluster."""
+"""Allocation of names, hosts, ports and addresses for new members."""
 
 import re
 from collections import Counter
@@ -26,9 +26,9 @@ def allocate_members(
     hosts: Sequence[str] = (),
     name: str = "",
 ) -> tuple[MemberSpec, ...]:
-    """So many members as they would join, on the `hosts` in turn.
+    """Return `count` new members, assigned to `hosts` round-robin.
 
-    Without hosts, each goes to the one that has the fewest of the cluster's members.
+    Without `hosts`, each goes to the cluster's host with the fewest members.
     """
     names = (name,) if name else tuple(_names(spec, count))
     load = _members_per_host(spec, candidates)
@@ -60,8 +60,10 @@ def allocate_members(
 def allocate_for_peer_url(
     spec: ClusterSpec, url: str, candidates: Mapping[str, HostCandidate]
 ) -> MemberSpec | None:
-    """A member that would answer at a peer URL that somebody has announced by hand;
-    None when the panel cannot run one there."""
+    """Return a member for a peer URL that was added to etcd manually.
+
+    Return None if the panel cannot run a member at that URL.
+    """
     address = parse_url(url)
     if address is None:
         return None
@@ -77,14 +79,14 @@ def allocate_for_peer_url(
 def _members_per_host(
     spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> Counter[str]:
-    """How many members each of their hosts has, without hosts that are away."""
+    """Count the members on each host, omitting unusable hosts if others remain."""
     load = Counter(member.host for member in spec.peers)
     usable = [h for h in load if (facts := candidates[h].facts) is None or facts.usable]
     return Counter({host: load[host] for host in usable or load})
 
 
 def _names(spec: ClusterSpec, count: int) -> Iterator[str]:
-    """As the others are named; never as one whose data is still kept."""
+    """Yield names in the existing pattern, skipping those with retained data."""
     taken = {m.name for m in spec.members} | {old.member for old in spec.old_data}
     last = _NUMBERED.fullmatch(spec.peers[-1].name)
     start = last[1] if last else default_member_names(1)[0].rstrip("1")
@@ -97,7 +99,7 @@ def _names(spec: ClusterSpec, count: int) -> Iterator[str]:
 
 
 def _ports(spec: ClusterSpec, host: str, taken: Collection[int]) -> tuple[int, int]:
-    """Beside those of the other members, if they are free."""
+    """Return a free port pair, next to those of the other members if possible."""
     last = max((m.client_port for m in spec.on(host)), default=LAST_PORT)
     for client in range(last + 1, min(last + PEER_OFFSET, LAST_PORT - PEER_OFFSET)):
         pair = client, client + PEER_OFFSET
@@ -115,7 +117,7 @@ def _next_address(taken: Sequence[str]) -> str:
 
 
 def _volume(spec: ClusterSpec, name: str) -> str:
-    """Empty for the usual one, unless that holds data of an earlier member."""
+    """Return "" for the default volume, or a new name if that one holds old data."""
     retained = {old.volume for old in spec.old_data}
     default = f"{spec.name}-{name}-data"
     volume = default

@@ -1,6 +1,6 @@
-"""What a person would best do next about a cluster.
+"""Choice of the recommended next step for a cluster.
 
-Nothing is promised that the panel does not do.
+A recommendation never promises something that the panel does not do.
 """
 
 from dataclasses import replace
@@ -23,7 +23,7 @@ _FINE = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
 
 
 def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:
-    """One act; None when there is nothing to do, or nothing is known."""
+    """Return the next step, or None if there is nothing to do or nothing is known."""
     if situation.is_held:
         does = say(
             "Paused: {title}. No other operation can start until you resume or roll "
@@ -71,7 +71,7 @@ def _raise_quota(situation: ClusterSituation) -> RecommendedAction | None:
 
 
 def _for_main_issue(situation: ClusterSituation) -> RecommendedAction | None:
-    """What the concern that leads the verdict asks for."""
+    """Recommend an action for the main issue of the health summary."""
     if (
         situation.code in {IssueCode.OTHER_ID, IssueCode.DATA_RESET}
         and situation.can_accept
@@ -100,7 +100,7 @@ def _for_main_issue(situation: ClusterSituation) -> RecommendedAction | None:
 
 
 def _for_commands(situation: ClusterSituation) -> RecommendedAction:
-    """What etcdctl mends; a full database the panel mends as well."""
+    """Recommend the issue's etcdctl commands, or the equivalent panel operation."""
     manual = RecommendedAction(
         offer=ActionKind.TYPE,
         words=_command_label(situation),
@@ -115,7 +115,7 @@ def _for_commands(situation: ClusterSituation) -> RecommendedAction:
 
 
 def _only_alarm_remains(situation: ClusterSituation) -> bool:
-    """The cause is gone, and only the alarm is left."""
+    """Return whether the cause is gone and only the alarm must be disarmed."""
     return all(command.endswith("disarm") for command in situation.commands)
 
 

@@ -1,4 +1,4 @@
-"""How an operation goes on, or ends: one decision for every kind."""
+"""State transitions of an operation: continue, roll back, pause or end."""
 
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
@@ -10,7 +10,7 @@ from clusters.core.text import say
 
 
 class EndState(StrEnum):
-    """The ends to which a decision can lead, and the one place to stand still."""
+    """The states in which an operation stops running, including PAUSED."""
 
     SUCCEEDED = "succeeded"
     FAILED = "failed"
@@ -22,14 +22,15 @@ class EndState(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OperationStatus:
-    """An operation as its row says it, while nobody else can change that row.
+    """The state of an operation, read while its row is locked.
 
-    `ending`: it is being rolled back, and this is the end. `may_hold_data`: an earlier
-    attempt has made something, which only a delete takes away. `is_delete`: it was
-    cancelled by a delete of its cluster. `paused_by` asks for a stop between two turns,
-    or has `rolls_back_turn` the latest turn. `pauses_on_failure`: whoever does not come back
-    is left to a person, and not taken back with all others. `is_applied`: only the
-    final write check is left, so clients already use the result.
+    `ending` is set during a rollback, to the state that follows it. `may_hold_data`
+    means an earlier attempt created resources that only a delete removes. `is_delete`
+    means a delete of the cluster cancelled it. `paused_by` is the user who requested a
+    pause between two turns, or with `rolls_back_turn` a rollback of the latest turn.
+    With `pauses_on_failure`, a member that fails to restart pauses the operation
+    instead of rolling back all members. `is_applied` means only the final write check
+    is left, so clients already use the result.
     """
 
     rules: OperationRules
@@ -48,12 +49,12 @@ class OperationStatus:
 
 @dataclass(frozen=True, slots=True)
 class Continue:
-    """Steps are left, or nothing was asked that can still be heeded."""
+    """Run the remaining steps; no request to stop applies."""
 
 
 @dataclass(frozen=True, slots=True)
 class RollBack:
-    """Remove what was made; then it ends as `to`."""
+    """Undo the changes, then end in the state `to`."""
 
     to: EndState
     why: Failed
@@ -61,15 +62,14 @@ class RollBack:
 
 @dataclass(frozen=True, slots=True)
 class Pause:
-    """It stands still until a person says how it goes on. `why` is what a member did
-    not come back from."""
+    """Wait for a user's decision. `why` is the failure that caused the pause."""
 
     why: Failed | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class End:
-    """Nothing is left to do. Without `why`, what its row says already stays."""
+    """End the operation. Without `why`, the stored failure is left unchanged."""
 
     state: EndState
     why: Failed | None = None
@@ -81,10 +81,10 @@ Transition = Continue | RollBack | Pause | End
 def decide_transition(
     status: OperationStatus, failure: Failed | None, *, is_complete: bool
 ) -> Transition:
-    """What follows when no step runs: one has failed, all are done, or some are left.
+    """Decide what happens next while no step is running.
 
-    A failure comes first, then a request to cancel, then one to pause. A create listens
-    to a cancel until its very end, since a delete of its cluster is one.
+    A failure takes precedence over a cancel request, and that over a pause request. A
+    create honors a cancel until its very end, because deleting its cluster cancels it.
     """
     if status.ending is not None:
         return _during_rollback(status, status.ending, failure, is_complete=is_complete)
@@ -97,7 +97,7 @@ def decide_transition(
 
 
 def _after_failure(status: OperationStatus, failure: Failed) -> Transition | None:
-    """None: a create that was cancelled as well is told to be cancelled."""
+    """Handle a failure; return None if a cancelled create should end as cancelled."""
     if status.cancelled_by is None and status.rolls_back_turn:
         return RollBack(EndState.PAUSED, failure)
     if (
@@ -114,7 +114,7 @@ def _after_failure(status: OperationStatus, failure: Failed) -> Transition | Non
 
 
 def _continue_or_pause(status: OperationStatus) -> Transition:
-    """Nothing has failed, and steps are left."""
+    """Handle pause requests when nothing has failed and steps remain."""
     if status.rolls_back_turn:
         return RollBack(EndState.PAUSED, _turn_rolled_back(status))
     return (
@@ -123,7 +123,7 @@ def _continue_or_pause(status: OperationStatus) -> Transition:
 
 
 def _should_roll_back(status: OperationStatus) -> bool:
-    """Whether what a failure has left is removed."""
+    """Return whether a failure triggers a rollback."""
     if status.is_applied:
         return False
     if status.rules.rollback:
@@ -136,7 +136,7 @@ def _should_roll_back(status: OperationStatus) -> bool:
 
 
 def _can_cancel(status: OperationStatus) -> bool:
-    """What cannot be taken back can still stop between two members."""
+    """Return whether a cancel applies; irreversible kinds stop only between turns."""
     is_consistent = not status.touched or status.progress.is_between_turns
     return status.rules.can_cancel_once_begun or is_consistent
 
@@ -148,11 +148,11 @@ def _failure_state(status: OperationStatus) -> EndState:
 def _during_rollback(
     status: OperationStatus, to: EndState, failure: Failed | None, *, is_complete: bool
 ) -> Transition:
-    """It goes on to its end, whoever asks otherwise."""
+    """Run a rollback to its end; it cannot be interrupted."""
     if failure is None and not is_complete:
         return Continue()
     if to == EndState.PAUSED and status.cancelled_by is not None:
-        return _cancelled(status, status.cancelled_by)  # after one member, all others
+        return _cancelled(status, status.cancelled_by)  # now roll back all members
     if failure is None:
         return Pause() if to == EndState.PAUSED else End(to)
     advice = say(

@@ -1,4 +1,4 @@
-"""Snapshots of what was observed: taken before planning, and stored for display."""
+"""Observed state of hosts and members, used for planning and display."""
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
@@ -8,14 +8,14 @@ from typing import Any, Self
 from clusters.core.names import LABEL
 from clusters.core.text import NOTHING, Text
 
-# The error of a port that takes connections and never answers.
+# The error for a port that accepts connections but never answers.
 NO_ANSWER = "deadline exceeded"
-# That of a member without a quorum.
+# The error for a member without a quorum.
 NO_LEADER = "no leader"
 
 
 class RunState(StrEnum):
-    """What a host says of an instance (a container or a process)."""
+    """The state of an instance (a container or a process) on its host."""
 
     CREATED = "created"
     RUNNING = "running"
@@ -25,7 +25,7 @@ class RunState(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedObject:
-    """A network or a volume on a host. `id` is what removal goes by."""
+    """A network or volume on a host. Removal uses its `id`."""
 
     id: str
     name: str
@@ -40,10 +40,11 @@ class ObservedObject:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedVolume(ObservedObject):
-    """The place of a member's data.
+    """A member's data volume.
 
-    `holds_data`: whether an etcd has written there; None where only the member's
-    container can tell. `read_error` says why it cannot be read, and `advice` what to do.
+    `holds_data` is whether etcd has written to it, or None if only the member's
+    container can tell. `read_error` explains why it cannot be read, and `advice` how to
+    fix that.
     """
 
     holds_data: bool | None = None
@@ -53,9 +54,9 @@ class ObservedVolume(ObservedObject):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedInstance(ObservedObject):
-    """A member's container or process, as its host shows it.
+    """A member's container or process, as its host reports it.
 
-    `moved`: where the folder of its host was when it was made, and where it is now.
+    `moved` has the path of the host's folder at creation and its current path.
     """
 
     state: RunState
@@ -87,7 +88,7 @@ class ObservedImage:
 
 
 class OrphanKind(StrEnum):
-    """What is left of a cluster that nobody knows."""
+    """The kind of an orphaned resource."""
 
     INSTANCE = "instance"
     VOLUME = "volume"
@@ -96,9 +97,9 @@ class OrphanKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Orphan:
-    """A thing of this panel that no cluster knows, and since when it was seen.
+    """A resource of this panel that belongs to no cluster, observed `since`.
 
-    Only an instance has a state.
+    Only an instance has a `state`.
     """
 
     name: str
@@ -111,11 +112,11 @@ class Orphan:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostFacts:
-    """Whether a host can be used, what it offers, and otherwise why and the cure.
+    """A host's capabilities, or the `reason` it is unusable and the fix (`cure`).
 
-    `disk_free` and `disk_size` are in bytes; `repository` is where its images are
-    pulled from; `clock_ahead` is by how many seconds its clock is ahead of the panel's;
-    `engine_id` is what an engine calls itself, wherever it is reached.
+    `disk_free` and `disk_size` are in bytes. `repository` is the source of its images.
+    `clock_ahead` is its clock's lead over the panel's, in seconds. `engine_id`
+    identifies the engine regardless of its address.
     """
 
     usable: bool
@@ -147,9 +148,10 @@ class HostFacts:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedHost:
-    """All that one cluster has, or might collide with, on one host.
+    """A cluster's resources on one host, and those it might collide with.
 
-    `old_dns_image` is that of an earlier panel, looked for when today's is not there.
+    `old_dns_image` is the image of an earlier panel version, looked up if the current
+    one is missing.
     """
 
     name: str
@@ -168,7 +170,7 @@ class ObservedHost:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedCluster:
-    """One snapshot of the world, as far as one cluster goes."""
+    """The observed state of all hosts of one cluster."""
 
     installation: str
     hosts: Mapping[str, ObservedHost] = field(default_factory=dict)
@@ -176,7 +178,7 @@ class ObservedCluster:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ListedMember:
-    """One line of etcd's own member list."""
+    """An entry of etcd's member list."""
 
     id: int
     name: str
@@ -187,8 +189,10 @@ class ListedMember:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberVersions:
-    """What a member says of releases: its own, that by which all members work together,
-    and that whose format its data has. etcd tells the last one from 3.6 on."""
+    """The server, cluster and storage versions that a member reports.
+
+    etcd reports the storage version since 3.6.
+    """
 
     server: str = ""
     cluster: str = ""
@@ -196,7 +200,7 @@ class MemberVersions:
 
 
 class PortHolder(StrEnum):
-    """Who answers at a member's port when it is not the member."""
+    """The kind of foreign process that holds a member's port."""
 
     ETCD = "etcd"
     TLS = "tls"
@@ -206,12 +210,13 @@ class PortHolder(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberReport:
-    """What a member said of itself; `error` says why it said nothing.
+    """The status that a member reported, or the `error` if it did not answer.
 
-    `quota` is 0 where etcd does not tell it (before 3.6). `corrupt` are the IDs of
-    members whose data differ, 0 when etcd cannot say whose. One that `wants_login` and
-    has not let the panel in was asked what it tells everybody. `port_holder` is who answers
-    in its place (Squatter).
+    `quota` is 0 before etcd 3.6, which does not report it. `corrupt` has the IDs of
+    members whose data differ, or 0 if etcd cannot tell which. If the member
+    `wants_login` and the panel is not authenticated, the report comes from an
+    unauthenticated probe. `port_holder` is the PortHolder that answered instead of the
+    member.
     """
 
     endpoint: str
@@ -239,5 +244,5 @@ class MemberReport:
 
     @property
     def serves(self) -> bool:
-        """It answered a linearizable read, so it sees a leader and a quorum."""
+        """Return whether it answered a linearizable read, which needs a quorum."""
         return self.reachable and self.linearizable

@@ -1,6 +1,7 @@
 """What can be done to a cluster: one row for each kind of operation.
 
-A new kind is a value of `clusters.models.operation.OperationKind`, a row here and a planner.
+A new kind is a value of `clusters.models.operation.OperationKind`, a row here and a
+planner.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -62,7 +63,7 @@ from clusters.core.text import NOTHING, Text, say
 
 
 class ClusterPermission(StrEnum):
-    """What a user must be allowed to do with clusters, in Django's words."""
+    """The Django permission on clusters that an operation requires."""
 
     ADD = "add"
     CHANGE = "change"
@@ -70,18 +71,18 @@ class ClusterPermission(StrEnum):
 
 
 def unchanged_spec(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:
-    """The target of an operation that changes no definition."""
+    """Return the definition as is, for operations that do not change it."""
     return spec
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RollbackRules:
-    """How what is half done is taken back.
+    """Rules for rolling back a partly applied change.
 
-    `target` makes the definition for it: from that of now, from the planned one, and
-    from the members that were stopped, the last one first. `cancelled_advice` is said after a
-    cancel; `failed_advice` advises when the way back fails, too. `turn_target` makes the definition for
-    the turn of one member, where they can be taken back one by one.
+    `target` builds the definition to roll back to from the current one, the planned one
+    and the stopped members, latest first. `turn_target` does so for a single member's
+    turn, if turns can be undone one by one. `cancelled_advice` is shown after a cancel,
+    and `failed_advice` if the rollback fails too.
     """
 
     planner: Callable[[ClusterSpec, ObservedCluster], Plan]
@@ -121,43 +122,41 @@ _VERSION_ROLLBACK = RollbackRules(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OperationRules:
-    """How operations of one kind are planned, treated and shown."""
+    """Rules for planning, running and displaying one kind of operation."""
 
     planner: Callable[[ClusterSpec, ObservedCluster], Plan]
-    # The definition that it leads to, from the present one and the request.
+    # Builds the target definition from the current one and the request.
     target: Callable[[ClusterSpec, Mapping[str, Any]], ClusterSpec] = unchanged_spec
-    # From the frozen plan to a failure; a rollback has a limit of its own.
+    # Counted from when the plan is frozen; a rollback has its own limit.
     deadline_minutes: int
     permission: ClusterPermission
     title: Callable[[str], Text]
     watch_label: Text
-    # What its success is called; without it, the engine says what came of it.
+    # The success message; if empty, the engine describes the result.
     success: Text = NOTHING
-    # What the cluster is called meanwhile, in place of what was last observed.
+    # The cluster state to show while it runs, instead of the observed one.
     state: ClusterState | None = None
     state_message: Text = NOTHING
 
-    # It makes the cluster: members may be registering, and what a failed or cancelled
-    # one has made is removed, unless it may hold data by then.
+    # It creates the cluster: members may be registering, and after a failure or cancel
+    # its resources are removed unless they may hold data.
     rolls_back: bool = False
-    # It changes a cluster that serves: one that fails or is cancelled half-way is taken
-    # back like this.
+    # For changes to a running cluster: how to undo a failed or cancelled one.
     rollback: RollbackRules | None = None
-    # It takes the cluster away; a step may wait long for an engine that is gone.
+    # It deletes the cluster; a step may wait a long time for an unreachable engine.
     removes: bool = False
-    # Members have formed the cluster before, so each has data that it must not lose.
+    # The cluster has already formed, so each member has data that must not be lost.
     has_data: bool = False
     can_cancel_once_begun: bool = True
-    # It changes one member after the other, and can be paused in between. This says how
-    # far it is then.
+    # Set if it changes one member at a time and can be paused in between.
     progress_message: Text = NOTHING
-    # One that the panel began by itself ends at once when a user wants another one.
+    # If the panel started it, it ends at once when a user requests another operation.
     is_preemptible: bool = False
-    # Members are observed by the operation alone.
+    # Periodic health checks skip the cluster while it runs.
     pauses_health_checks: bool = True
 
     def describe_progress(self, progress: RolloutProgress) -> Text:
-        """In what state the cluster is meanwhile."""
+        """Describe how many members have been changed so far."""
         done, total = len(progress.changed), len(progress.members)
         return replace(self.progress_message, params={"done": done, "total": total})
 
@@ -166,7 +165,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "create": OperationRules(
         planner=plan_create,
         target=with_revision_choice,
-        deadline_minutes=45,  # a pull over a slow line is the most of it
+        deadline_minutes=45,  # mostly for a slow image pull
         permission=ClusterPermission.ADD,
         title=lambda name: say("Create {name}", name=name),
         watch_label=say("Watch the create"),
@@ -201,7 +200,7 @@ OPERATIONS: dict[str, OperationRules] = {
     "replace": OperationRules(
         planner=plan_replace,
         target=with_replacement,
-        deadline_minutes=60,  # most of it is the copy of a large database
+        deadline_minutes=60,  # mostly for copying a large database
         permission=ClusterPermission.CHANGE,
         title=lambda name: say("Replace a member of {name}", name=name),
         watch_label=say("Watch the replacement"),
@@ -438,5 +437,5 @@ OPERATIONS: dict[str, OperationRules] = {
 
 
 def select_kinds(predicate: Callable[[OperationRules], bool]) -> tuple[str, ...]:
-    """The kinds of which a rule holds."""
+    """Return the operation kinds whose rules satisfy the predicate."""
     return tuple(kind for kind, rules in OPERATIONS.items() if predicate(rules))

@@ -1,4 +1,4 @@
-"""Other etcd options for a cluster that exists, and what stands against them."""
+"""Changes to the etcd options of an existing cluster, and their validation."""
 
 from collections.abc import Iterator, Mapping
 
@@ -17,14 +17,14 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
 Options = Mapping[str, Value]
-# What somebody wants to change; None is etcd's own default.
+# The options to change; None restores etcd's default.
 OptionChanges = Mapping[str, Value | None]
 
 QUOTA = "quota_backend_bytes"
 
 
 def apply_option_changes(current: Options, changes: OptionChanges) -> dict[str, Value]:
-    """All options of the cluster afterwards."""
+    """Return all options of the cluster after the changes."""
     merged = {**current, **changes}
     return without_default_zeros(
         {n: value for n, value in merged.items() if value is not None}
@@ -32,11 +32,11 @@ def apply_option_changes(current: Options, changes: OptionChanges) -> dict[str, 
 
 
 def plan_option_rounds(current: Options, target: Options) -> tuple[Options, ...]:
-    """The options that all members get one after the other, one set each round.
+    """Return the option sets to roll out, one per round of restarts.
 
-    While members differ, none may wait less long for a heartbeat than the others take
-    to send one: it would elect a new leader again and again. So where both change a
-    lot, the longer election timeout goes first, or last.
+    While members differ, no election timeout may be shorter than another member's
+    heartbeat interval, or elections would repeat endlessly. If both change a lot, an
+    intermediate round uses the shorter interval and the longer timeout.
     """
     heartbeats = [
         _milliseconds(o, "heartbeat_interval", DEFAULT_HEARTBEAT)
@@ -59,7 +59,7 @@ def plan_option_rounds(current: Options, target: Options) -> tuple[Options, ...]
 def option_change_problems(
     spec: ClusterSpec, changes: OptionChanges, container: ContainerChanges, db_size: int
 ) -> Iterator[Problem]:
-    """Of a change of options, for a database of so many bytes."""
+    """Validate a change of options for a database of `db_size` bytes."""
     target = apply_option_changes(spec.options, changes)
     if target == dict(spec.options) and with_settings(spec, container) == spec:
         text = say("The cluster already has these options.")
@@ -70,7 +70,7 @@ def option_change_problems(
 
 
 def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:
-    """One member with a quota below its data stops all writes."""
+    """Reject a quota below the database size, which would block all writes."""
     quota = options.get(QUOTA) or DEFAULT_QUOTA
     if isinstance(quota, int) and 0 < quota <= db_size:
         text = say(

@@ -17,7 +17,7 @@ _FORMER_NAMES = {"experimental_max_learners": "max_learners"}
 
 
 def option_name(text: str) -> str:
-    """`max_wals` for `--max-wals`, `max-wals` and `ETCD_MAX_WALS`."""
+    """Normalize `--max-wals`, `max-wals` or `ETCD_MAX_WALS` to `max_wals`."""
     name = quantities.normalize(text).lower().lstrip("-").replace("-", "_")
     name = name.removeprefix("etcd_")
     name = _FORMER_NAMES.get(name, name)
@@ -25,7 +25,7 @@ def option_name(text: str) -> str:
 
 
 def option_value(name: str, value: Value) -> Value:
-    """The value as etcd takes it: `8GB` in bytes, `1d` as `24h`, `WARN` as `warn`."""
+    """Convert input to etcd's form: `8GB` to bytes, `1d` to `24h`, `WARN` to `warn`."""
     option = OPTIONS.get(name)
     if option is None or not isinstance(value, str):
         return value
@@ -34,7 +34,7 @@ def option_value(name: str, value: Value) -> Value:
 
 
 def format_option(name: str, value: Value) -> str:
-    """The value for display; `option_value` reads it back unchanged."""
+    """Format a value for display; `option_value` parses it back unchanged."""
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, int) and name in OPTIONS and OPTIONS[name].unit == "bytes":
@@ -64,7 +64,9 @@ def _integer(option: Option, text: str) -> int | None:
 
 
 def _retention(text: str) -> str | None:
-    """etcd has no unit above hours. What a bare number means depends on the mode."""
+    """Parse a retention. etcd's largest unit is hours; bare numbers depend on the
+    mode.
+    """
     if retention_format_error(text) is None:
         return text
     if (number := quantities.parse_integer(text)) is not None:

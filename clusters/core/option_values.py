@@ -1,7 +1,7 @@
-"""What is written for an option, read as etcd itself reads its flags.
+"""Parsing of option values exactly as etcd parses its flags.
 
-Source: `strconv.ParseBool` and `strconv.ParseInt` with base 0 of Go, by which etcd
-reads its flags and its `ETCD_*` variables.
+Source: Go's `strconv.ParseBool` and `strconv.ParseInt` with base 0, which etcd uses for
+its flags and `ETCD_*` variables.
 """
 
 import re
@@ -22,7 +22,7 @@ _MAX_TEXT_LENGTH = 80
 
 
 def parse_flag_value(option: Option, written: str) -> Value:
-    """What cannot be read stays as it is: the rules of options say what is wrong."""
+    """Parse a value; invalid input stays text for `option_problems` to report."""
     written = written.strip()
     if option.kind == OptionKind.BOOLEAN:
         return _BOOLEANS.get(written, written[:_MAX_TEXT_LENGTH])
@@ -34,7 +34,7 @@ def parse_flag_value(option: Option, written: str) -> Value:
 
 
 def _parse_integer(written: str) -> int | None:
-    """`10000`, `10_000`, `0x10`; after a zero alone the digits are octal."""
+    """Parse `10000`, `10_000` or `0x10`; a leading zero means octal."""
     if not _NUMBER.fullmatch(written):
         return None
     try:
@@ -44,7 +44,7 @@ def _parse_integer(written: str) -> int | None:
 
 
 def without_default_zeros(values: Mapping[str, Value]) -> dict[str, Value]:
-    """Without those that say "as etcd does" by a zero."""
+    """Drop the options whose value of 0 means etcd's default."""
     return {
         name: value
         for name, value in values.items()

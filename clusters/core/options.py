@@ -1,7 +1,7 @@
-"""The etcd flags a person may set: a typed allowlist.
+"""The typed allowlist of etcd flags that users may set.
 
-Not here on purpose: whatever decides identity, addresses, files or certificates.
-Source: https://etcd.io/docs/v3.6/op-guide/configuration/.
+Flags for identity, addresses, files and certificates are deliberately excluded. Source:
+https://etcd.io/docs/v3.6/op-guide/configuration/.
 """
 
 from collections.abc import Iterator, Mapping
@@ -18,7 +18,7 @@ GIB = 1024**3
 
 
 class OptionKind(StrEnum):
-    """How the value of an option is written."""
+    """The value type of an option."""
 
     INTEGER = "integer"
     BOOLEAN = "boolean"
@@ -28,11 +28,11 @@ class OptionKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Option:
-    """One flag: its kind, its bounds and what it is for. `unit` is for people.
+    """An etcd flag with its type, bounds and help text.
 
-    The bounds are the panel's own. `special_values` are numbers outside of them that have a
-    meaning to etcd; with `zero_is_default` 0 is as if it were not set. `until` is the
-    first release without the flag.
+    The bounds are set by the panel, and `special_values` are numbers outside them that
+    have a meaning to etcd. With `zero_is_default`, 0 is the same as unset. `until` is
+    the first release without the flag.
     """
 
     name: str
@@ -174,7 +174,7 @@ DEFAULT_ELECTION = 1000
 def option_problems(
     values: Mapping[str, object], version: Version | None
 ) -> Iterator[Problem]:
-    """What is wrong with these options, each at the field `options.<name>`."""
+    """Validate options, reporting each problem at the field `options.<name>`."""
     for name, value in values.items():
         option = OPTIONS.get(name)
         text = (
@@ -197,7 +197,7 @@ def _unknown(name: str) -> Text:
 
 
 def _version_error(version: Version | None, option: Option) -> Text | None:
-    """Why a release has no such flag."""
+    """Return an error if the release does not have the flag."""
     if version is None:
         return None
     if option.since and version < option.since:

@@ -9,7 +9,7 @@ from clusters.core.text import NOTHING, Text
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Done:
-    """The step holds now. `result` is kept in the journal for later steps."""
+    """The step succeeded. `result` is stored in the journal for later steps."""
 
     message: Text = NOTHING
     result: Mapping[str, Any] = field(default_factory=dict)
@@ -18,7 +18,7 @@ class Done:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class NotYet:
-    """No error, but the world needs time; look again after `retry_in` seconds."""
+    """The step is still waiting; check again after `retry_in` seconds."""
 
     why: Text
     retry_in: float
@@ -27,10 +27,10 @@ class NotYet:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Failed:
-    """An anticipated failure; the plan stops here.
+    """An expected failure, which stops the plan.
 
-    Evidence is sentences, or words from outside as they are. `remedy` is the code of
-    what the panel can do about it (core.diagnosis.causes.Remedy), if there is anything.
+    `evidence` has messages or verbatim external output. `remedy` is the value of a
+    diagnosis `Remedy`, if the panel can offer one.
     """
 
     code: str

@@ -1,4 +1,4 @@
-"""How a cluster differs from an outdated definition, and what adopting it stores."""
+"""Differences between a cluster and its outdated definition, for adoption."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -47,8 +47,11 @@ class OutdatedDefinition:
         return spec_hash(self.as_json())
 
     def blocks(self, kind: str) -> bool:
-        """If members are only missing, a user may have removed them by hand, and may
-        still align, replace or delete: none of these starts a member on old data."""
+        """Return whether operations of this kind are blocked until the adoption.
+
+        If members are only missing, a user may have removed them manually. Align,
+        replace and delete then stay allowed, since none starts a member on old data.
+        """
         if kind in ALWAYS_ALLOWED:
             return False
         return bool(self.unrecorded) or OPERATIONS[kind].has_data
@@ -65,7 +68,7 @@ class OutdatedDefinition:
 
     @classmethod
     def from_facts(cls, facts: Mapping[str, Any], generation: int) -> Self | None:
-        """From a cluster's observation, unless the definition has changed since."""
+        """Load it from a cluster's observation; None if the definition has changed."""
         stored = facts.get("outdated")
         if not stored or stored["generation"] != generation:
             return None
@@ -82,7 +85,7 @@ class OutdatedDefinition:
 def describe_differences(
     defined: ClusterSpec, running: ClusterSpec, found: FoundResources, known_id: str
 ) -> Iterator[Text]:
-    """One sentence for each difference."""
+    """Yield one message for each difference."""
     for member in running.members:
         yield from _member_differences(defined, running, member, found)
     names = {member.name for member in running.members}

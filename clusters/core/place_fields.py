@@ -1,4 +1,4 @@
-"""What can be said of a place for copies: one row a field, as of a cluster."""
+"""Input fields of a backup destination, shared by all interfaces."""
 
 from clusters.core.request_fields import FieldKind, RequestField
 from clusters.core.text import say
@@ -61,5 +61,5 @@ _ROWS = (
     ),
 )
 DESTINATION_FIELDS = {row.name: row for row in _ROWS}
-# They come from files on a command line, and are never shown.
+# The command line reads these from files, and they are never displayed.
 SECRET_FIELDS = ("secret_key", "passphrase")

@@ -1,6 +1,6 @@
-"""Rules for the hosts, addresses and ports of a request.
+"""Validation of the hosts, addresses and ports of a request.
 
-Members are assigned to the hosts in turn; a port belongs to one host.
+Members are assigned to the hosts round-robin; ports are checked per host.
 """
 
 import ipaddress
@@ -26,19 +26,19 @@ _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
 def placement_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    """Everything wrong with where members are to run and be reached."""
+    """Yield all problems with the request's hosts, bind address and ports."""
     yield from _host_problems(request, candidates)
     yield from _address_problems(request)
     yield from _port_problems(request, candidates)
 
 
 def unique_hosts(request: ClusterRequest) -> tuple[str, ...]:
-    """The hosts that members go to, one after the other and round again."""
+    """Return the request's hosts in assignment order, without duplicates."""
     return tuple(dict.fromkeys(request.hosts))
 
 
 def is_object_name(name: str) -> bool:
-    """Whether an engine takes this for the name of a network or a volume."""
+    """Return whether Docker accepts the name for a network or volume."""
     return _OBJECT.fullmatch(name) is not None
 
 

@@ -1,4 +1,4 @@
-"""Places outside the panel that keep copies of snapshots: a folder, or a bucket."""
+"""Backup destinations (folders and S3 buckets) and their validation."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -22,18 +22,18 @@ _DEFAULT_REGION = "us-east-1"
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationSecrets:
-    """What lets the panel in, and what opens the copies."""
+    """A destination's access keys and encryption secrets."""
 
     access_key: str = ""
     secret_key: str = field(default="", repr=False)
-    # Until the place was opened for the first time; from then on `identity` does it.
+    # Stored only until the destination is first opened; `identity` replaces it.
     passphrase: str = field(default="", repr=False)
     identity: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationAddress:
-    """Where it is: /FOLDER, or s3://BUCKET/FOLDER at the server `endpoint`."""
+    """A destination's location: /FOLDER, or s3://BUCKET/FOLDER at `endpoint`."""
 
     address: str
     endpoint: str = ""
@@ -55,7 +55,7 @@ class DestinationAddress:
 
     @property
     def server(self) -> str:
-        """Its URL; that of AWS when none was named."""
+        """Return the server URL, which defaults to AWS."""
         region = self.region or _DEFAULT_REGION
         domain = "amazonaws.com.cn" if region.startswith("cn-") else "amazonaws.com"
         url = self.endpoint.rstrip("/") or f"https://s3.{region}.{domain}"
@@ -66,13 +66,13 @@ class DestinationAddress:
 
     @property
     def home_region(self) -> str:
-        """Part of each signature, also where a server knows no regions."""
+        """Return the region for signatures, needed even by servers without regions."""
         return self.region or _DEFAULT_REGION
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationRequest:
-    """A new place, as somebody has asked for it."""
+    """A request to add a backup destination."""
 
     name: str
     where: DestinationAddress
@@ -80,7 +80,7 @@ class DestinationRequest:
 
 
 def build_destination_request(values: Mapping[str, Any]) -> DestinationRequest:
-    """By the names of its fields, as each door has them."""
+    """Build the request from field values, as every interface names them."""
     address_fields = ("address", "endpoint", "region", "virtual_host", "ca")
     secrets = ("access_key", "secret_key", "passphrase")
     return DestinationRequest(
@@ -91,7 +91,7 @@ def build_destination_request(values: Mapping[str, Any]) -> DestinationRequest:
 
 
 def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
-    """Everything that can be told without a look at the place."""
+    """Yield the problems that can be found without contacting the destination."""
     location, secrets = request.where, request.secrets
     if not is_dns_label(request.name):
         yield _problem("name", "name_invalid", dns_label_message())
@@ -107,7 +107,11 @@ def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
 def key_problems(
     location: DestinationAddress, secrets: DestinationSecrets
 ) -> Iterator[Problem]:
-    """A bucket is only asked with a key: without one, some clients ask the cloud."""
+    """Validate the access keys.
+
+    A bucket requires them: without keys, some clients query the cloud's metadata
+    service.
+    """
     given = {"access_key": secrets.access_key, "secret_key": secrets.secret_key}
     for name, value in given.items():
         if location.is_bucket and not value:
@@ -125,7 +129,7 @@ def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
             "Enter a folder that begins with /, or a bucket such as s3://backups/etcd."
         )
         yield _problem("address", "address_invalid", text)
-        return  # it may be meant as a bucket
+        return  # a bucket may be intended
     if ".." in parts or "." in parts or location.address.strip("/") == "":
         text = say("Enter the folder's full path, without “.” and “..”.")
         yield _problem("address", "address_invalid", text)

@@ -1,4 +1,4 @@
-"""Move members to other ports, when those lent to them turn out to be in use."""
+"""Reallocation of member ports that turn out to be in use."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -9,15 +9,17 @@ from clusters.core.topology import free_block
 
 
 def can_reallocate_ports(request: ClusterRequest) -> bool:
-    """Ports that a person named stay; those the panel chose may change."""
+    """Return whether the panel chose any ports; those set by a user never change."""
     return not (request.client_ports and request.peer_ports)
 
 
 def reallocate_ports(
     spec: ClusterSpec, request: ClusterRequest, taken: Mapping[str, Collection[int]]
 ) -> ClusterSpec | None:
-    """The same definition on the next free block of each host that is named in
-    `taken`, whose ports are not to be used; None when a host has no block left."""
+    """Move members to the next free port block on each host in `taken`.
+
+    `taken` maps hosts to the ports to avoid. Return None if a host has no free block.
+    """
     members = list(spec.members)
     for host, ports in taken.items():
         named = {*request.client_ports, *request.peer_ports}

@@ -1,4 +1,4 @@
-"""What came of restoring a snapshot on trial."""
+"""Evaluation of a snapshot's test restore."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -17,11 +17,11 @@ def build_verification(
     version: str,
     operation: str,
 ) -> dict[str, Any]:
-    """What is written beside the snapshot.
+    """Return the verification record to store in the manifest.
 
-    `restored` is what the member held that was started on it (drivers.base.Restored).
-    `same`: its hash is that of the live members; None where nothing can be compared,
-    since another compaction gives another hash.
+    `restored` has the figures of the member that was started on the snapshot. `same` is
+    whether its hash matches that of the live members, or None if they cannot be
+    compared because a different compaction gives a different hash.
     """
     can_compare = (
         restored["compact_revision"] == manifest.compact_revision and manifest.hash_kv
@@ -43,7 +43,7 @@ def build_verification(
 
 
 def verification_outcome(manifest: Manifest) -> Outcome:
-    """How a trial ended, by what it has left beside the snapshot."""
+    """Return the step outcome for the verification stored in the manifest."""
     if manifest.is_verified:
         return Done(message=describe_verification(manifest))
     return Failed(
@@ -69,7 +69,7 @@ def _difference(manifest: Manifest) -> Text:
 
 
 def describe_verification(manifest: Manifest) -> Text:
-    """What was compared, so that nobody takes it for more."""
+    """Describe exactly what the test restore compared."""
     if not manifest.proof:
         return say("not verified yet")
     if not manifest.is_verified:

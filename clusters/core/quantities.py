@@ -1,4 +1,4 @@
-"""Parse sizes, durations and CPU counts for forms, REST and the command line.
+"""Parsing and formatting of sizes, durations and CPU counts.
 
 Each parser returns None for text that it cannot read. Callers check the range.
 """
@@ -40,19 +40,19 @@ def normalize(text: str) -> str:
 
 
 def parse_integer(text: str) -> int | None:
-    """A decimal integer. A leading zero does not make it octal."""
+    """Parse a decimal integer. A leading zero does not make it octal."""
     found = _INTEGER.fullmatch(text.strip())
     return int(found[1]) if found else None
 
 
 def parse_size(text: str) -> int | None:
-    """Bytes. As in Docker, units are binary: 8g, 8GB, 8Gi and 8GiB are equal."""
+    """Parse a size into bytes. As in Docker, 8g, 8GB, 8Gi and 8GiB are equal."""
     found = _SIZE.fullmatch(normalize(text).lower())
     return int(Fraction(found[1]) * _SIZE_UNITS[found[2]]) if found else None
 
 
 def format_size(count: int) -> str:
-    """The exact size in the largest unit that divides it, as `parse_size` reads it."""
+    """Format a size exactly, in the largest unit that divides it."""
     for prefix in "tgmk":
         if count > 0 and count % _SIZE_UNITS[prefix] == 0:
             return f"{count // _SIZE_UNITS[prefix]} {prefix.upper()}iB"
@@ -60,9 +60,9 @@ def format_size(count: int) -> str:
 
 
 def parse_duration(text: str, unit: int) -> int | None:
-    """A duration such as `90m` or `1h30m` as a whole number of `unit`; never rounded.
+    """Parse `90m` or `1h30m` into a whole number of `unit`, without rounding.
 
-    A bare number is already in `unit`. `M` is refused, because it may mean months.
+    A bare number is already in `unit`. `M` is rejected because it may mean months.
     """
     if (number := parse_integer(text)) is not None:
         return number
@@ -78,7 +78,7 @@ def parse_duration(text: str, unit: int) -> int | None:
 
 
 def duration_error(unit: int) -> Text:
-    """What to write when `parse_duration` refuses minutes, hours or days."""
+    """Return the error message for an invalid number of minutes, hours or days."""
     return {
         MINUTE: say("Use a whole number of minutes, such as 15, 15m or 2h."),
         HOUR: say("Use a whole number of hours, such as 6, 6h or 1d."),
@@ -87,7 +87,7 @@ def duration_error(unit: int) -> Text:
 
 
 def parse_cpus(text: str) -> float | None:
-    """A CPU count as Docker (`0.5`) or Kubernetes (`500m`) writes it."""
+    """Parse a CPU count in Docker (`0.5`) or Kubernetes (`500m`) notation."""
     text = normalize(text)
     if found := _MILLICPUS.fullmatch(text):
         return int(found[1]) / 1000

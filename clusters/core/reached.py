@@ -1,7 +1,7 @@
-"""The highest revision that a cluster was seen at, and whether it went back.
+"""Tracking of a cluster's highest observed revision, to detect resets.
 
-etcd's revision only rises. When it falls, the data was reset or restored, even if
-names, token and therefore all IDs are the same.
+etcd's revision only rises. If it falls, the data was reset or restored, even if the
+names, the token and therefore all IDs are unchanged.
 """
 
 from collections.abc import Mapping
@@ -13,11 +13,10 @@ WATERMARK_KEY = "reached"
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RevisionWatermark:
-    """The highest revision and when it was last reported; the lower one that followed,
-    and when.
+    """The highest revision observed and any lower one that followed, with times.
 
-    A fall stays recorded until a user accepts it: the new data may soon pass the old
-    revision. An accepted one has no `revision`.
+    A drop stays recorded until a user accepts it, because the new data may soon pass
+    the old revision. Accepting it resets `revision` to 0.
     """
 
     revision: int = 0
@@ -27,7 +26,7 @@ class RevisionWatermark:
 
     @classmethod
     def from_facts(cls, facts: Mapping[str, Any]) -> Self:
-        """As it is kept among the facts of a cluster."""
+        """Load the watermark from a cluster's stored facts."""
         return cls(**facts.get(WATERMARK_KEY, {}))
 
     def as_facts(self) -> dict[str, Any]:
@@ -35,11 +34,11 @@ class RevisionWatermark:
 
     @property
     def went_back(self) -> bool:
-        """And nobody has accepted it."""
+        """Return whether the revision dropped and no user has accepted that yet."""
         return self.fell_to > 0 and self.revision > 0
 
     def advance(self, revision: int, now: str) -> Self:
-        """With what members answered after this was read; 0: none told its revision."""
+        """Return the watermark updated with a reported revision; 0 means none."""
         if self.went_back or not revision:
             return self
         if revision < self.revision:
@@ -47,14 +46,13 @@ class RevisionWatermark:
         return type(self)(revision=revision, seen_at=now)
 
     def accepted(self) -> Self:
-        """The next look begins with what it hears."""
+        """Return the watermark reset, so that the next health check starts afresh."""
         return replace(self, revision=0)
 
     def merge(self, latest: Self, before: Self) -> Self:
-        """The correct value when another worker stored `latest` after this one read
-        `before`.
+        """Merge with `latest`, which another worker stored after `before` was read.
 
-        Only a user's acceptance lowers a revision.
+        Only a user's acceptance lowers the revision.
         """
         if latest.revision < before.revision or latest.went_back:
             return latest

@@ -1,4 +1,4 @@
-"""Which release of etcd a cluster gets that begins with somebody else's snapshot."""
+"""Choice of the etcd release for a cluster created from an external snapshot."""
 
 from collections.abc import Sequence
 
@@ -10,10 +10,10 @@ from clusters.core.request import HostCandidate
 def choose_restore_version(
     snapshot_version: str, candidates: Sequence[HostCandidate]
 ) -> str:
-    """The newest of the same line, or of the next one that all hosts have or can get.
+    """Return the newest patch of the lowest suitable minor version on all hosts.
 
-    `snapshot_version` is the release of the snapshot. No older one can read it for sure; when
-    the hosts have nothing else, they are asked for what it needs.
+    A minor version older than `snapshot_version` may be unable to read the snapshot. If
+    the hosts have no suitable release, the required one is returned anyway.
     """
     version = Version.parse(snapshot_version)
     minimum = (

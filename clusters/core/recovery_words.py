@@ -1,4 +1,4 @@
-"""What a recovery saves and what may be missing, said the same way on each screen."""
+"""Messages about the result of a recovery, shared by all interfaces."""
 
 from clusters.core.text import Text, say, say_count
 
@@ -6,7 +6,7 @@ from clusters.core.text import Text, say, say_count
 def describe_recovered_data(
     member: str, taken_at: str, keys: int, revision: int
 ) -> Text:
-    """Where the data comes from: a member, or else a snapshot."""
+    """Describe the source of the data: a member, or else a snapshot."""
     if member:
         return say(
             "{member} had {keys} keys, revision {revision}. All members serve them "
@@ -25,7 +25,7 @@ def describe_recovered_data(
 
 
 def describe_missing_writes(count: int | None, seen_at: str) -> Text:
-    """How many writes are gone that the panel knew of; None: it cannot tell."""
+    """Describe how many known writes were lost; `count` is None if unknown."""
     if count is None:
         return say("Writes made just before the failure may be missing.")
     if not count:

@@ -1,7 +1,7 @@
-"""The releases of etcd that the panel knows, as data with sources.
+"""Known etcd releases and their advisories.
 
-Sources: etcd's CHANGELOG files, its blog (security releases of 2026-07-23, end of
-3.4 on 2026-06-01), https://etcd.io/docs/v3.6/op-guide/versioning/.
+Sources: etcd's CHANGELOG files, its blog (security releases of 2026-07-23, end of 3.4
+on 2026-06-01), https://etcd.io/docs/v3.6/op-guide/versioning/.
 """
 
 import re
@@ -11,7 +11,7 @@ from typing import Self
 
 from clusters.core.text import Text, say
 
-# As releases are written: 3.6.017 is none.
+# Leading zeros, as in 3.6.017, are invalid.
 _VERSION = re.compile(
     r"[vV]?(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,3})", re.ASCII
 )
@@ -19,7 +19,7 @@ _VERSION = re.compile(
 
 @dataclass(frozen=True, order=True, slots=True)
 class Version:
-    """A release of etcd, ordered as releases are."""
+    """An etcd version, ordered numerically."""
 
     major: int
     minor: int
@@ -38,15 +38,16 @@ class Version:
 
     @classmethod
     def parse(cls, text: str) -> Self | None:
-        """Read `3.6.17` or `v3.6.17`, also in the full-width characters of a Chinese
-        keyboard; None when it is neither."""
+        """Parse `3.6.17` or `v3.6.17`, also in full-width characters; None if
+        invalid.
+        """
         found = _VERSION.fullmatch(unicodedata.normalize("NFKC", text).strip())
         return cls(*map(int, found.groups())) if found else None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MinorRelease:
-    """One minor line of releases."""
+    """A minor version of etcd with its newest patch and support status."""
 
     newest: Version
     security_floor: Version | None
@@ -55,7 +56,7 @@ class MinorRelease:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Advisory:
-    """Something a person must know of a range of releases."""
+    """A warning that applies to a range of releases."""
 
     code: str
     first: Version
@@ -124,17 +125,17 @@ ADVISORIES: tuple[Advisory, ...] = (
 
 
 def known_version(text: str) -> Version | None:
-    """The version when its line is known.
+    """Parse a version, returning None unless its minor version is known.
 
-    A patch that came out after this panel counts: what holds for a line holds for it,
-    and it is often the one with the security fix.
+    Patches newer than this panel are accepted: they behave like their minor version and
+    often contain security fixes.
     """
     version = Version.parse(text)
     return version if version and version.major_minor in MINOR_RELEASES else None
 
 
 def newest_known(version: Version) -> Version | None:
-    """The newest release of the same line that this panel knows, when it is older."""
+    """Return the newest known patch of the minor version if `version` is newer."""
     minor_release = MINOR_RELEASES.get(version.major_minor)
     return (
         minor_release.newest
@@ -144,7 +145,7 @@ def newest_known(version: Version) -> Version | None:
 
 
 def get_advisories(version: Version) -> tuple[Advisory, ...]:
-    """What a person should know before running this release."""
+    """Return the advisories that apply to a release."""
     return tuple(a for a in ADVISORIES if a.covers(version)) + _support_advisories(
         version
     )

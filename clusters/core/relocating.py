@@ -1,7 +1,6 @@
-"""Where members go whose hosts are away: to hosts that are there.
+"""Relocation of members from unreachable hosts to usable ones.
 
-Nobody can ask the old host for anything, so all of a member is new at its new place;
-only its name stays.
+Nothing can be read from the old host, so a member keeps only its name.
 """
 
 from collections import Counter
@@ -16,11 +15,11 @@ from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, MemberSpec
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Relocation:
-    """A cluster of which some hosts are `unreachable`, and where its members could go.
+    """A cluster with `unreachable` hosts, and the hosts its members could move to.
 
-    `hosts` are those that a person named. `connected` are known to be on the network
-    that somebody else made for the members. `machines` has the address of the machine
-    of each host, which is empty for that of the panel.
+    `hosts` were chosen by the user. `connected` hosts are known to be on the members'
+    external network. `machines` maps each host to its machine's address, which is empty
+    for the panel's own machine.
     """
 
     spec: ClusterSpec
@@ -32,24 +31,24 @@ class Relocation:
 
     @property
     def moving_members(self) -> tuple[MemberSpec, ...]:
-        """The members that cannot be made anew where they were."""
+        """Return the members on unreachable hosts."""
         return tuple(m for m in self.spec.peers if m.host in self.unreachable)
 
     @property
     def remaining_hosts(self) -> frozenset[str]:
-        """The hosts on which members stay."""
+        """Return the hosts whose members do not move."""
         return frozenset(
             m.host for m in self.spec.peers if m.host not in self.unreachable
         )
 
     @property
     def shares_bridge(self) -> bool:
-        """Whether the members reach one another only on one and the same engine."""
+        """Return whether the members' network is limited to a single engine."""
         return self.spec.capabilities.networks and self.spec.owns_network
 
     @property
     def usable(self) -> tuple[str, ...]:
-        """The hosts that a person can name."""
+        """Return the hosts that a user may choose."""
         return tuple(
             name
             for name, candidate in sorted(self.candidates.items())
@@ -61,7 +60,7 @@ class Relocation:
 
     @property
     def eligible_hosts(self) -> tuple[str, ...]:
-        """Those that the panel would choose from."""
+        """Return the hosts that the panel chooses from automatically."""
         if self.shares_bridge:
             is_free = not self.remaining_hosts
             return tuple(h for h in self.usable if is_free or h in self.remaining_hosts)
@@ -72,11 +71,11 @@ class Relocation:
 
 
 def relocate_members(relocation: Relocation) -> ClusterSpec:
-    """The definition with each member where it is to run.
+    """Return the definition with the members moved to their new hosts.
 
-    They go to the hosts that were named in turn; without any, to those with the fewest
-    members of the cluster. A member keeps its ports where nobody else has them: clients
-    find it sooner, and an old one that comes back on the same machine cannot take them.
+    They go to the chosen hosts round-robin, or else to those with the fewest members. A
+    member keeps its ports if they are free: clients find it sooner, and the old member
+    cannot take them if it returns on the same machine.
     """
     spec, candidates = relocation.spec, dict(relocation.candidates)
     load = Counter(m.host for m in spec.peers if m.host in relocation.remaining_hosts)
@@ -94,8 +93,7 @@ def relocate_members(relocation: Relocation) -> ClusterSpec:
 
 
 def relocated_bind_address(relocation: Relocation, target: ClusterSpec) -> str | None:
-    """The address at which the members are published `target`: one of the machine that
-    they run on. None when they would need several."""
+    """Return the bind address for `target`, or None if it spans several machines."""
     now = {relocation.machines.get(host, "") for host in target.hosts}
     before = {relocation.machines.get(host, "") for host in relocation.spec.hosts}
     if now == before:
@@ -114,7 +112,7 @@ def _choose_host(relocation: Relocation, number: int, load: Counter[str]) -> str
         return next(iter(load))
 
     def rank(host: str) -> tuple[int, bool, str]:
-        """One that has etcd already needs no pull."""
+        """Prefer hosts with few members, then those that need no pull."""
         facts = relocation.candidates[host].facts
         return load[host], not (facts and facts.versions), host
 
@@ -131,7 +129,7 @@ def _move_member(
     moved = replace(
         member,
         host=host,
-        # An address of the cluster's own network is free on another engine.
+        # An address on the cluster's own network is still free on another engine.
         address=member.address if spec.owns_network else found.address,
     )
     if _ports_are_free(spec, member, candidates[host]):
@@ -142,7 +140,7 @@ def _move_member(
 def _ports_are_free(
     spec: ClusterSpec, member: MemberSpec, candidate: HostCandidate
 ) -> bool:
-    """Whether nobody else was lent the ports of a member on the machine of a host."""
+    """Return whether the member's ports are unallocated on the host's machine."""
     others = {
         port for port, cluster in candidate.leased.items() if cluster != spec.name
     }

@@ -1,4 +1,4 @@
-"""What stands against moving the members of a cluster whose hosts are away."""
+"""Validation of moving members away from unreachable hosts."""
 
 from collections.abc import Iterator
 from ipaddress import IPv4Address
@@ -20,7 +20,7 @@ from clusters.core.text import Text, say
 
 
 def relocation_problems(relocation: Relocation) -> Iterator[Problem]:
-    """First what no other host would change, then the hosts that were named."""
+    """Yield problems with the cluster itself, else with the hosts or the address."""
     if not relocation.moving_members:
         yield from _unneeded_host_problems(relocation)
         return
@@ -93,7 +93,7 @@ def _single_host_problems(relocation: Relocation, host: str) -> Iterator[Problem
 
 
 def _address_problems(relocation: Relocation) -> Iterator[Problem]:
-    """All members are reached at one address."""
+    """Check that all members can share one bind address."""
     target = relocate_members(relocation)
     address = relocated_bind_address(relocation, target)
     if address is None:

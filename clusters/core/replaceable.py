@@ -1,4 +1,4 @@
-"""Whether a member can be replaced: asked at each door, and again by the worker."""
+"""Validation of a member replacement, by each interface and again by the worker."""
 
 from collections.abc import Collection, Iterator
 
@@ -8,7 +8,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 from clusters.core.topology import quorum
 
-# By line, the first release that adds a member while another one is down.
+# The first patch of each minor version that adds a member while another is down.
 _ADDS_WHILE_DOWN_SINCE = {(3, 5): Version(3, 5, 30), (3, 6): Version(3, 6, 11)}
 FIELD = "member"
 
@@ -16,7 +16,7 @@ FIELD = "member"
 def replace_problems(
     spec: ClusterSpec, member: MemberSpec, serving: Collection[str], *, is_lost: bool
 ) -> Iterator[Problem]:
-    """What stands against it; `serving` are the names of the members that serve."""
+    """Yield the problems with a replacement; `serving` names the serving members."""
     if member.role == Role.PROXY:
         yield _problem(
             "member_is_proxy",
@@ -59,7 +59,7 @@ def replace_problems(
 
 
 def _no_quorum_message(others: Collection[MemberSpec], down: Collection[str]) -> Text:
-    """With the way out: what still serves has the data."""
+    """Describe the missing quorum and how to proceed."""
     count = say(
         "{serving} of {voters} other members serving, {needed} needed.",
         serving=len(others) - len(down),

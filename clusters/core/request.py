@@ -1,4 +1,4 @@
-"""A request for a cluster, as it comes through a door, and what it is drafted from."""
+"""Requests for clusters and stores, and the hosts and stores available to them."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
@@ -9,15 +9,15 @@ from clusters.core.meeting import ANONYMOUS_ACCESS, StoreAccess
 from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
 
-# Lists of a request; JSON has them as lists, the request as tuples.
+# Fields that are lists in JSON and tuples in the request.
 _LISTS = ("hosts", "member_names", "client_ports", "peer_ports", "accept")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DiscoveryRequest:
-    """How members are to meet, where the mode needs to be told; empty: choose for me.
+    """The requested discovery settings; empty fields are chosen automatically.
 
-    `token` or `url` are a person's own. `dns` is "managed" or "external".
+    `token` and `url` are supplied by the user. `dns` is "managed" or "external".
     """
 
     store: str = ""
@@ -44,13 +44,13 @@ NO_DISCOVERY = DiscoveryRequest()
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterRequest:
-    """What a person or a program asked for; empty means "choose for me", or no limit.
+    """A request for a new cluster; empty fields mean a default or no limit.
 
-    `extra_members` are asked beyond the size. `member_aliases` are further names on
-    the members' network, by member. `serves` makes a managed discovery store of the
-    cluster, and `volume` names its volume. `snapshot` is the key of the one whose data
-    it begins with. `preferred_ports` has a client and a peer port for each member,
-    used where they are free and no ports are named.
+    `extra_members` are proxies beyond `size`. `member_aliases` maps members to
+    additional host names. `serves` makes the cluster a managed discovery store, whose
+    volume is `volume`. `snapshot` is the key of the snapshot to restore.
+    `preferred_ports` has a client and a peer port for each member, used if they are
+    free and no ports are given.
     """
 
     name: str
@@ -82,7 +82,7 @@ class ClusterRequest:
     raise_revision: bool = False
 
     def as_json(self) -> dict[str, Any]:
-        """Without what came later it is what it was before, and has the same hash."""
+        """Serialize, omitting newer fields if empty so that old hashes stay valid."""
         values = asdict(self)
         if not self.preferred_ports:
             del values["preferred_ports"]
@@ -109,7 +109,7 @@ class ClusterRequest:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostCandidate:
-    """A host as the draft sees it. `leased` maps a port to the cluster that has it."""
+    """A host available for members. `leased` maps allocated ports to clusters."""
 
     name: str
     kind: HostKind
@@ -133,10 +133,11 @@ def capabilities_of(hosts: Iterable[HostCandidate]) -> HostCapabilities:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoreRequest:
-    """A discovery store that is asked for.
+    """A request for a discovery store.
 
-    Managed: the panel runs one etcd for it on a host. External: it is there already,
-    at `member_url` for members and at `panel_url` for the panel (empty: the same).
+    For a managed store, the panel runs one etcd on a host. An external store already
+    exists, at `member_url` for members and at `panel_url` (default: the same) for the
+    panel.
     """
 
     name: str
@@ -162,10 +163,10 @@ class StoreRequest:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoreCandidate:
-    """A discovery store as the draft sees it.
+    """A discovery store available to a new cluster.
 
-    A managed one has a host, a network, an address and a port that are published;
-    `member_url` is an external one's. `panel_url` is where the panel reaches it.
+    A managed store has a host, a network and a published address and port; an external
+    one has a `member_url`. The panel reaches either at `panel_url`.
     """
 
     name: str
@@ -191,8 +192,7 @@ class StoreCandidate:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DiscoveryResources:
-    """Where members may meet: the stores by name, the public service, and the subnets
-    that clusters of this panel have."""
+    """The stores by name, the public service and the subnets already in use."""
 
     stores: Mapping[str, StoreCandidate] = field(default_factory=dict)
     public_service: str = "https://discovery.etcd.io"

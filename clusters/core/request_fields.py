@@ -1,7 +1,7 @@
-"""What can be said in a request: one row a field.
+"""Tables of request fields, shared by all interfaces.
 
-Each door builds its form fields, JSON fields or arguments from these rows, and keeps
-only its layout.
+Each interface builds its form fields, JSON fields or arguments from these rows and
+defines only the layout.
 """
 
 from collections.abc import Mapping
@@ -16,16 +16,16 @@ from clusters.core.text import NOTHING, Text, say
 
 
 class FieldKind(StrEnum):
-    """What the value of a field is."""
+    """The value type of a field."""
 
     TEXT = "text"
     NUMBER = "number"
     FLAG = "flag"
     TEXTS = "texts"
     NUMBERS = "numbers"
-    # Several texts for each member.
+    # A list of strings for each member.
     ALIASES = "aliases"
-    # One text for each name.
+    # One string for each name.
     LABELS = "labels"
 
 
@@ -42,10 +42,10 @@ _EMPTY: Mapping[FieldKind, Any] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RequestField:
-    """One field. `fallback` counts when nothing is said.
+    """One request field. `fallback` is used if no value is given.
 
-    On the command line `argument` is its option, where that has another name, and
-    `metavar` stands for its value.
+    On the command line, `argument` overrides the option name and `metavar` is the
+    placeholder for its value.
     """
 
     name: str
@@ -74,7 +74,7 @@ def _table(*rows: RequestField) -> dict[str, RequestField]:
 def with_field_defaults(
     rows: Mapping[str, RequestField], values: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """The answers, with what counts where nothing was said."""
+    """Return the values with defaults filled in for empty fields."""
     return {name: values.get(name) or row.default for name, row in rows.items()}
 
 
@@ -240,7 +240,7 @@ CLUSTER_FIELDS = _table(
     ),
 )
 
-# What of them can change while the cluster runs (core.container_settings).
+# Fields that can be changed on a running cluster (see `container_settings`).
 CONTAINER_FIELDS = _table(_IMAGE, _MEMORY, _CPUS, _LABELS)
 
 DISCOVERY_FIELDS = _table(
@@ -318,7 +318,7 @@ DISCOVERY_FIELDS = _table(
 )
 
 
-# What is said of a store that the panel runs.
+# Fields of a store that the panel runs.
 MANAGED_STORE_FIELDS = _table(
     RequestField(
         name="host",
@@ -367,7 +367,7 @@ MANAGED_STORE_FIELDS = _table(
     ),
 )
 
-# Of one that is there already; who may ask it is said with it.
+# Fields of an external store; its credentials are in ACCESS_FIELDS.
 EXTERNAL_STORE_FIELDS = _table(
     RequestField(
         name="member_url",
@@ -415,10 +415,10 @@ STORE_FIELDS = (
     | EXTERNAL_STORE_FIELDS
 )
 
-# A bundle of CAs is long; a private key is not.
+# A CA bundle can be long; a private key is not.
 _MAX_CHAIN_LENGTH, _MAX_KEY_LENGTH = 60_000, 20_000
 
-# How the panel itself is let in (v3).
+# The panel's credentials for a v3 store.
 ACCESS_FIELDS = _table(
     RequestField(
         name="user",

@@ -1,4 +1,4 @@
-"""What a user can change when a snapshot is restored as a new cluster."""
+"""Settings that a user can change when restoring a snapshot as a new cluster."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
@@ -42,7 +42,7 @@ class RestoreSettings:
         return cls(**{f.name: values[f.name] for f in fields(cls) if f.name in values})
 
     def apply(self, request: ClusterRequest) -> ClusterRequest:
-        """The request with these settings; SpecError for an unknown option."""
+        """Apply the settings to a request; raise SpecError for an unknown option."""
         options = self.options
         if unknown := {name: "" for name in options if name not in OPTIONS}:
             raise SpecError(tuple(option_problems(unknown, None)))
@@ -59,7 +59,7 @@ class RestoreSettings:
         )
 
     def refuse_in_place(self) -> None:
-        """A restore in place would ignore them, so SpecError if any is set."""
+        """Raise SpecError for settings that an in-place restore would ignore."""
         text = say("This applies to a new cluster only, not to a restore in place.")
         own = (f.name for f in fields(self) if f.name != "raise_revision")
         if names := [name for name in own if getattr(self, name)]:
@@ -72,7 +72,7 @@ UNCHANGED = RestoreSettings()
 
 
 def _image_for(image: str, version: str) -> str:
-    """A custom image whose tag names another version gets the tag of this one."""
+    """Retag a custom image whose tag names another version."""
     wanted = known_version(version)
     if wanted is None or image_version(image) == wanted:
         return image
@@ -80,7 +80,7 @@ def _image_for(image: str, version: str) -> str:
 
 
 def raised_quota(options: Options, snapshot_size: int) -> int | None:
-    """A quota with room to grow; None if the one in `options` fits the snapshot."""
+    """Return a quota with space to grow, or None if the snapshot already fits."""
     quota = options.get(QUOTA) or DEFAULT_QUOTA
     if not isinstance(quota, int) or not 0 < quota < snapshot_size + _QUOTA_MARGIN:
         return None
@@ -88,7 +88,7 @@ def raised_quota(options: Options, snapshot_size: int) -> int | None:
 
 
 def snapshot_problems(request: ClusterRequest, manifest: Manifest) -> Iterator[Problem]:
-    """Why the requested cluster could not read the snapshot, or not write after it."""
+    """Yield problems if the cluster could not read the snapshot or accept writes."""
     wanted, written = (
         known_version(request.version),
         Version.parse(manifest.etcd_version),

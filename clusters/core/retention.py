@@ -1,4 +1,4 @@
-"""How much history is kept: a time, or by the mode revision a number of revisions.
+"""Validation of the auto-compaction retention: a duration or a revision count.
 
 Source: parseCompactionRetention in etcd's server/embed/etcd.go.
 """
@@ -19,7 +19,7 @@ _MAX_HOURS = 10 * 365 * 24
 
 
 def retention_format_error(value: object) -> Text | None:
-    """What is wrong with the value by itself."""
+    """Return an error unless the value is a duration or a number."""
     seconds = _seconds(value)
     is_time = seconds is not None and (seconds == 0 or seconds >= 1)
     if _is_number(value) or is_time:
@@ -28,10 +28,10 @@ def retention_format_error(value: object) -> Text | None:
 
 
 def retention_problems(values: Mapping[str, object]) -> Iterator[Problem]:
-    """What is wrong with the value in its mode.
+    """Validate the retention against the compaction mode.
 
-    By revisions etcd would take the nanoseconds of a time for their number. By age it
-    takes a bare number for hours.
+    In revision mode, etcd would read a duration's nanoseconds as the revision count. In
+    periodic mode, it reads a bare number as hours.
     """
     value = values.get("auto_compaction_retention", "0")
     seconds = _seconds(value)
@@ -54,7 +54,7 @@ def retention_problems(values: Mapping[str, object]) -> Iterator[Problem]:
 
 
 def auto_compacts(options: Mapping[str, object]) -> bool:
-    """Whether etcd compacts by itself. A retention of zero turns that off."""
+    """Return whether auto-compaction is on; a retention of zero disables it."""
     value = options.get("auto_compaction_retention", "0")
     return bool(int(str(value)) if _is_number(value) else _seconds(value))
 
@@ -64,7 +64,7 @@ def _is_number(value: object) -> bool:
 
 
 def _seconds(value: object) -> float | None:
-    """How long a time such as `1.5h` or `1h30m` is; None when it is none."""
+    """Return the seconds in a duration such as `1.5h` or `1h30m`, or None."""
     if not (isinstance(value, str) and _DURATION.fullmatch(value)):
         return None
     return sum(float(n) * _SECONDS[unit] for n, unit in _PART.findall(value))

@@ -1,8 +1,8 @@
-"""Keep the revision rising across restores.
+"""Revision bump that keeps a cluster's revision rising across restores.
 
 A client that watches from a revision above the cluster's gets neither events nor an
-error. A restore therefore continues above every revision that was served, and marks
-the lower ones as compacted, so that clients list again.
+error. A restore therefore continues above every revision that was served, and marks the
+lower ones as compacted, so that clients list again.
 """
 
 from clusters.core.releases import Version
@@ -15,5 +15,5 @@ MARGIN = 1_000_000_000
 
 
 def revision_bump(snapshot_revision: int, highest_served: int) -> int:
-    """The value for `--bump-revision`, which etcdutl adds to the snapshot's."""
+    """Return the `--bump-revision` value, which etcdutl adds to the snapshot's."""
     return max(highest_served - snapshot_revision, 0) + MARGIN

@@ -1,6 +1,6 @@
-"""What a request must fulfil before a cluster is drafted from it.
+"""Validation of a request for a new cluster.
 
-Each rule yields problems; a problem that may be accepted is a warning.
+Each rule yields problems; a problem that can be accepted is a warning.
 """
 
 import re
@@ -47,7 +47,7 @@ def request_problems(
     candidates: Mapping[str, HostCandidate],
     resources: DiscoveryResources = NO_DISCOVERY_RESOURCES,
 ) -> Iterator[Problem]:
-    """Everything wrong with a request, each problem at its field."""
+    """Yield all problems with a request, each for its field."""
     request = with_full_version(with_default_host(request, candidates), candidates)
     yield from _name_problems(request)
     yield from _size_problems(request)
@@ -65,7 +65,7 @@ def request_problems(
 def unaccepted_problems(
     problems: Sequence[Problem], accept: Sequence[str]
 ) -> tuple[Problem, ...]:
-    """The problems that stop a request: errors, and warnings nobody accepted."""
+    """Return the blocking problems: errors, and warnings that were not accepted."""
     return tuple(p for p in problems if not (p.can_accept and p.code in accept))
 
 
@@ -104,7 +104,7 @@ def _size_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 
 def even_size_message(size: int) -> Text:
-    """Why an even size is a bad idea, with its numbers."""
+    """Explain why an even size is discouraged."""
     return say(
         "With {size} members, the quorum is {quorum} and the cluster survives no more "
         "failures than with {fewer} ({survived}). Choose {fewer} or {more}, or accept "
@@ -164,7 +164,7 @@ def _token_problems(request: ClusterRequest) -> Iterator[Problem]:
 
 
 def version_problems(written: str) -> Iterator[Problem]:
-    """Unknown lines of releases are refused; dangerous releases must be accepted."""
+    """Reject unknown minor versions and warn about dangerous releases."""
     if not written.strip():
         return
     version = Version.parse(written)
@@ -196,7 +196,7 @@ def _unsupported_version_message(version: Version) -> Text:
 
 
 def invalid_version_message(written: str) -> Text:
-    """What to write instead of something that names no release."""
+    """Return the message for a malformed version, with a valid example."""
     shown = written.strip()[:40]
     found = _MINOR_VERSION.match(shown)
     minor = MINOR_RELEASES.get((int(found[1]), int(found[2]))) if found else None

@@ -1,17 +1,17 @@
-"""Bytes as people read them."""
+"""Formatting of byte counts."""
 
 _MIB, _GIB = 1024**2, 1024**3
-# One WAL segment is 64 MB and is allocated at once; a database grows beside it.
+# A 64 MB WAL segment is preallocated, and the database grows next to it.
 DISK_NEEDED = 512 * _MIB
 
 
 def format_in_unit(count: int, reference: int) -> str:
-    """A count of bytes with one decimal at most, in the unit that suits `reference`."""
+    """Format bytes with at most one decimal, in the unit that suits `reference`."""
     return f"{count / _unit_bytes(reference):.1f}".removesuffix(".0")
 
 
 def get_unit_name(count: int) -> str:
-    """The name of that unit."""
+    """Return the unit that suits a byte count: MB or GB."""
     return "GB" if _unit_bytes(count) == _GIB else "MB"
 
 

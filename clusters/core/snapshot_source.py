@@ -1,4 +1,4 @@
-"""Which member gives a snapshot."""
+"""Choice of the member to take a snapshot from."""
 
 from collections.abc import Collection, Mapping
 
@@ -11,10 +11,10 @@ def choose_snapshot_source(
     reports: Mapping[str, MemberReport],
     failed: Collection[str] = (),
 ) -> MemberSpec | None:
-    """A voter that follows, for the leader has enough to do.
+    """Return a voter, preferring followers to keep load off the leader.
 
-    Without a quorum it is the voter that has seen the most. One that `failed` before is
-    only asked when there is no other; None when nobody answers.
+    Without a quorum, the voter with the most recent raft log is chosen. Members that
+    `failed` before are a last resort. Return None if no voter is reachable.
     """
 
     def rank(member: MemberSpec) -> tuple[bool, bool, bool, int, int]:

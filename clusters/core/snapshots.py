@@ -1,7 +1,7 @@
-"""What is known of a snapshot, as it lies beside its file.
+"""The manifest that is stored next to each snapshot file.
 
-A folder of snapshots is worth something without the panel: each has a manifest that
-says whose it is, how good it is, and how to make a cluster like the one it is of.
+It makes the snapshot folder usable without the panel: it records the source cluster,
+the snapshot's consistency and how to create a similar cluster.
 """
 
 import re
@@ -14,11 +14,11 @@ from clusters.core.container_settings import SETTINGS
 from clusters.core.spec import LOOPBACK, ClusterSpec
 from clusters.core.text import Text, say
 
-# FOLDER/NAME of a snapshot, without the ending of its two files.
+# A snapshot's FOLDER/NAME, without the extension of its two files.
 KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
-# Below the panel's home.
+# Relative to the panel's home folder.
 FOLDER = "snapshots"
-# In a definition, in place of a key: the one that the same operation takes.
+# Used in a definition instead of a key: the snapshot that the same operation takes.
 OWN_SNAPSHOT = "own"
 FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
 USE_A_COPY = say(
@@ -31,7 +31,7 @@ _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)
 
 
 class DataComparison(StrEnum):
-    """What a member held at the revision of a snapshot, beside the one that gave it."""
+    """The result of comparing a member's data with the snapshot's source member."""
 
     SAME = "same"
     OTHER = "other"
@@ -41,7 +41,7 @@ class DataComparison(StrEnum):
 
 
 class SnapshotReason(StrEnum):
-    """Why a snapshot was taken. It decides how long the snapshot is kept."""
+    """The reason a snapshot was taken, which determines its retention."""
 
     MANUAL = "manual"
     SCHEDULED = "scheduled"
@@ -52,24 +52,25 @@ class SnapshotReason(StrEnum):
 
     @classmethod
     def parse(cls, stored: object) -> "SnapshotReason":
-        """A missing or unknown reason counts as manual, which never expires."""
+        """Parse a reason; a missing or unknown one is manual, which never expires."""
         return next((reason for reason in cls if reason == stored), cls.MANUAL)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Manifest:
-    """A snapshot in numbers.
+    """The metadata of a snapshot.
 
     `taken_at` is UTC, as in 2026-12-18T14:00:00Z. `hash_kv` is etcd's HashKV at
-    `revision`, and `members` what each held there (Copy). Without a quorum the newest
-    writes may be missing. `create` is the body with which `POST /clusters/` makes a
-    cluster like it; `operation` is the one that took it. `proof` says what came of the
-    last trial, if there was one (core.proof). One that was `uploaded` says what its
-    file does, and has the time of the upload; it is of no cluster of this panel.
-    `sequence` numbers the snapshots of a cluster that were taken in the same second.
-    `ports` has the client and peer port of each voting member.
+    `revision`, and `members` has each member's DataComparison at that revision. Without
+    a quorum, the newest writes may be missing. `create` is a `POST /clusters/` body for
+    a similar cluster, and `operation` is the one that took the snapshot. `proof` is the
+    result of the last test restore, if any.
+
+    An `uploaded` snapshot belongs to no cluster of this panel; its values come from the
+    file and its time is that of the upload. `sequence` numbers a cluster's snapshots
+    within one second. `ports` has the client and peer port of each voter.
     `keys_dropped_at` is when the next snapshot held far fewer keys, and
-    `schedule_version` when the schedule was last changed, in seconds since 1970.
+    `schedule_version` when the schedule last changed, both as Unix timestamps.
     """
 
     cluster: str
@@ -103,14 +104,14 @@ class Manifest:
 
     @property
     def key(self) -> str:
-        """Where it lies: FOLDER/NAME."""
+        """Return the snapshot's key: FOLDER/NAME."""
         stamp = self.taken_at.replace(":", "-")
         suffix = f"-{self.sequence}" if self.sequence else ""
         return f"{self.cluster_uuid}/{stamp}-r{self.revision}{suffix}"
 
     @property
     def is_verified(self) -> bool:
-        """It was restored on trial, and held what it was to hold."""
+        """Return whether a test restore produced the expected data."""
         return bool(self.proof.get("sound"))
 
     @property
@@ -119,7 +120,7 @@ class Manifest:
 
     @property
     def is_consistent(self) -> bool:
-        """Nothing speaks against it: no write is missing, and nobody differs."""
+        """Return whether it was taken with a quorum and no member's data differed."""
         return self.has_quorum and DataComparison.OTHER not in self.members.values()
 
     def as_json(self) -> dict[str, Any]:
@@ -127,7 +128,7 @@ class Manifest:
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
-        """ValueError when it is no manifest; what a later panel adds is left out."""
+        """Parse a manifest, ignoring unknown fields; raise ValueError if invalid."""
         known = {
             one.name: stored[one.name]
             for one in fields(cls)
@@ -143,7 +144,7 @@ class Manifest:
 
 
 def snapshot_file_path(key: str) -> str:
-    """Where its data lies below the panel's home."""
+    """Return the path of the snapshot's data file, relative to the panel's home."""
     return f"{FOLDER}/{key}.db"
 
 
@@ -162,26 +163,26 @@ def _is_optional_time(value: object) -> bool:
     return value is None or (isinstance(value, int | float) and 0 <= value < _MAX_TIME)
 
 
-# Anybody can put a file there; these are shown, compared and searched.
+# Manifests are untrusted, and these fields are displayed, compared and searched.
 _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     **dict.fromkeys(("revision", "compact_revision", "keys", "size"), _is_count),
     **dict.fromkeys(("cluster", "cluster_uuid"), lambda v: isinstance(v, str)),
     "taken_at": lambda v: isinstance(v, str) and _TIME.fullmatch(v) is not None,
     "members": lambda v: isinstance(v, dict),
     "pinned": lambda v: isinstance(v, bool),
-    # Not written before there was any.
+    # Missing in manifests from before uploads were supported.
     "uploaded": lambda v: v is None or isinstance(v, bool),
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
-    # Not there before the first trial.
+    # Missing until the first test restore.
     "proof": lambda v: v is None or (isinstance(v, dict) and _is_valid_verification(v)),
 }
 
 
 def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
-    """The body of a request for a cluster with the same members at the same places.
+    """Return a request body for a cluster of the same size on the same hosts.
 
-    Its ports are chosen anew: those of the old one may still be taken.
+    Ports are omitted, because the old cluster's may still be in use.
     """
     body: dict[str, Any] = {
         "name": spec.name,
@@ -210,7 +211,7 @@ def reason_label(manifest: Manifest) -> Text:
 
 
 def describe_snapshot(manifest: Manifest) -> Text:
-    """How much it holds, and how sure that is."""
+    """Describe the key count, the revision and the members' agreement."""
     contents = say(
         "{keys} keys, revision {revision}",
         keys=f"{manifest.keys:,}",
@@ -220,7 +221,7 @@ def describe_snapshot(manifest: Manifest) -> Text:
 
 
 def describe_agreement(manifest: Manifest) -> Text:
-    """Whether the members held the same, or who did not."""
+    """Describe whether the members held the same data, and which did not."""
     if manifest.uploaded or not manifest.has_quorum:
         return _not_compared(manifest)
     others = _names(manifest, DataComparison.OTHER)
@@ -253,7 +254,7 @@ def _not_compared(manifest: Manifest) -> Text:
 
 
 def get_divergent_members(manifest: Manifest) -> tuple[str, ...]:
-    """Who held other data than most; with two of them, nobody can tell."""
+    """Return the members whose data differs from the majority's; none on a tie."""
     others = tuple(
         n for n, result in manifest.members.items() if result == DataComparison.OTHER
     )

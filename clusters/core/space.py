@@ -1,4 +1,4 @@
-"""How much room a database takes, how that changes, and when it will be full."""
+"""Database space usage, its history and a forecast of when the quota is reached."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -11,36 +11,35 @@ from clusters.core.spec import ClusterSpec
 # etcd's default quota: server/storage/quota.go.
 DEFAULT_QUOTA = 2 * 1024**3
 
-# Members differ a little; only defragmenting makes the largest database this much
-# smaller.
+# Members differ slightly; only defragmentation shrinks the largest database this much.
 _SHRINK_RATIO = 0.9
 _MIN_SAMPLES = 12
-# Growth counts as steady while neither half of the time has more than so many times the
-# pace of the other, and says something about so many times its own length.
+# Growth is steady if the rates of both halves of the period are within this ratio. A
+# forecast reaches at most the given multiple of the period.
 _MAX_RATE_RATIO = 3
 _MAX_FORECAST_FACTOR = 10
 
 
 class Resolution(NamedTuple):
-    """How often a sample is kept, and for how long, in seconds."""
+    """The sampling interval (`every`) and retention (`kept`), in seconds."""
 
     every: int
     kept: int
 
     def slot(self, moment: float) -> int:
-        """When the time began that one sample stands for."""
+        """Return the start of the sampling interval that contains `moment`."""
         return int(moment // self.every) * self.every
 
 
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
-# Some 530 samples a cluster.
+# About 530 samples per cluster.
 DAY = Resolution(5 * _MINUTE, _DAY)
 MONTH = Resolution(3 * _HOUR, 30 * _DAY)
 RESOLUTIONS = (DAY, MONTH)
 
 
 class Sample(NamedTuple):
-    """The largest database of a cluster at one moment: seconds, then bytes."""
+    """The size in bytes of a cluster's largest database at a Unix timestamp."""
 
     at: float
     size: int
@@ -49,7 +48,7 @@ class Sample(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SpaceUsage:
-    """The database that is nearest to its quota, in bytes; without one it is None."""
+    """The database closest to its quota, in bytes; `quota` is None if unlimited."""
 
     size: int
     in_use: int
@@ -57,7 +56,7 @@ class SpaceUsage:
 
 
 def get_quota(spec: ClusterSpec, report: MemberReport) -> float:
-    """The quota that the member reports, which may differ from the definition."""
+    """Return the quota that the member reports, else that of the definition."""
     quota = report.quota or int(spec.options.get("quota_backend_bytes", 0))
     return float("inf") if quota < 0 else quota or DEFAULT_QUOTA
 
@@ -65,7 +64,7 @@ def get_quota(spec: ClusterSpec, report: MemberReport) -> float:
 def find_fullest_member(
     spec: ClusterSpec, serving: Mapping[str, MemberReport]
 ) -> MemberReport | None:
-    """The member that will be the first to stop all writes."""
+    """Return the report of the member closest to its quota."""
     return max(
         serving.values(),
         key=lambda report: report.db_size / get_quota(spec, report),
@@ -76,7 +75,7 @@ def find_fullest_member(
 def get_space_usage(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> SpaceUsage | None:
-    """None while nobody serves."""
+    """Return the usage of the fullest serving member, or None if none serves."""
     report = find_fullest_member(
         spec, {n: said for n, said in reports.items() if said.serves}
     )
@@ -91,9 +90,9 @@ def get_space_usage(
 
 
 def seconds_until_full(samples: Sequence[Sample], quota: int | None) -> float | None:
-    """Seconds until it is full at its present pace; None if it has no steady one.
+    """Return the seconds until the quota is reached, or None if growth is unsteady.
 
-    Only the time since it was last made smaller counts.
+    Only samples since the database last shrank are used.
     """
     grown = _since_last_shrink(samples)
     if quota is None or len(grown) < _MIN_SAMPLES:
@@ -115,5 +114,5 @@ def _since_last_shrink(samples: Sequence[Sample]) -> Sequence[Sample]:
 
 
 def _growth_rate(before: Sample, after: Sample) -> float:
-    """Bytes a second."""
+    """Return the growth in bytes per second."""
     return (after.size - before.size) / (after.at - before.at)

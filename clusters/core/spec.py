@@ -1,4 +1,4 @@
-"""The desired state: one whole cluster as it was asked for."""
+"""The desired state of a cluster: its definition."""
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
@@ -25,7 +25,7 @@ from clusters.core.names import (
 
 
 class HostKind(StrEnum):
-    """What a host is."""
+    """The way a host runs members."""
 
     MEMORY = "memory"
     PROCESS = "process"
@@ -44,7 +44,7 @@ class HostKind(StrEnum):
 
 
 class BootstrapMode(StrEnum):
-    """How members find one another for the first time."""
+    """The way members find each other on their first start."""
 
     STATIC = "static"
     DISCOVERY_V2 = "discovery_v2"
@@ -53,14 +53,14 @@ class BootstrapMode(StrEnum):
     DNS_SRV = "dns_srv"
 
 
-# The member's whole discovery URL stands for the cluster's token.
+# Modes in which the full discovery URL acts as the cluster token.
 BY_URL = frozenset({BootstrapMode.DISCOVERY_V2, BootstrapMode.DISCOVERY_PUBLIC})
-# Members register somewhere, and wait there for one another.
+# Modes in which members register with a service and wait there for each other.
 BY_REGISTRY = BY_URL | {BootstrapMode.DISCOVERY_V3}
 
 
 class Role(StrEnum):
-    """What a member is in its cluster."""
+    """The role of a member in its cluster."""
 
     VOTER = "voter"
     LEARNER = "learner"
@@ -75,17 +75,17 @@ PEER_PORT = 2380
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberSpec:
-    """One member, as asked. Ports are those published on its host.
+    """The definition of one member. Ports are those published on its host.
 
-    `address` is its IPv4 on the cluster's network, where that must not change;
-    `aliases` are names that programs know it by there, beside its own.
+    `address` is its fixed IPv4 address on the cluster's network, if it needs one, and
+    `aliases` are its additional host names there.
 
-    The rest is that of a member that joined later. etcd made its ID from the time, so
-    it can only be read; it has a volume of its own, and learnt from `initial_cluster`
-    who the others were. Until it has joined, it is a learner without an ID.
+    `etcd_id`, `volume` and `initial_cluster` are set for members that joined later.
+    etcd derives their IDs from the time, so they cannot be predicted. Until it has
+    joined, such a member is a learner without an ID.
 
-    One that does not count is beyond the cluster's size: it does not vote yet, or has
-    left for good. One that `is_stopped` was stopped by a person and stays so.
+    `counts` is false for a member outside the cluster's size: it does not vote yet, or
+    has left permanently. `is_stopped` means a user stopped it, so it stays stopped.
     """
 
     name: str
@@ -107,10 +107,10 @@ class MemberSpec:
 
 
 class SafetySnapshot(StrEnum):
-    """Whether a snapshot comes before a change that nothing leads back from."""
+    """The choice to take a snapshot before an irreversible change."""
 
     NO = ""
-    # The change does not begin without it.
+    # The change does not start without the snapshot.
     MUST = "must"
     # The same for a delete. Stored requests and their hashes have this value.
     TRY = "try"
@@ -118,10 +118,9 @@ class SafetySnapshot(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OldData:
-    """The data of a member that has left, or of a cluster that was restored: kept for
-    some `days`, and not started meanwhile.
+    """The volume of a removed member or from before a restore.
 
-    `since` is when it was set aside.
+    It is retained, unused, for `days` after the time `since`.
     """
 
     member: str
@@ -133,20 +132,23 @@ class OldData:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterSpec:
-    """A whole cluster, as asked. All hosts are of one kind.
+    """The definition of a cluster. All its hosts are of one kind.
 
-    `memory`, `cpus` and `labels` are those of the members' containers; empty: no limit.
-    `size` counts the voters; members beyond them are proxies. A cluster that `serves`
-    is a managed discovery store: one member, everything named by the cluster's name.
-    `named` is only there in the plan of an operation: the members that it is about, in
-    the order in which it comes to them; so are `strangers`, the IDs of members that
-    somebody has added by hand and that are to go, `rounds`, the options that all
-    members get in turn, `has_new_image`, whether they get another image with the same
-    release, `former_version`, the release from which they come, `raises_revision`,
-    whether a restored cluster counts on far above the old one, and `copies_first`
-    (CopyFirst).
+    `size` counts the voters; members beyond it are proxies. `memory`, `cpus` and
+    `labels` apply to the members' containers; empty means no limit. `ticket` is the
+    discovery config. `serves` is set for a managed discovery store, which has one
+    member and names everything after the cluster. `snapshot` is the key of the snapshot
+    it was restored from, if any.
 
-    `snapshot` is the key of the one whose data it began with, if it did.
+    These fields are set only in the plan of an operation:
+
+    - `named`: the targeted members, in processing order
+    - `strangers`: IDs of manually added members to remove
+    - `rounds`: the option sets that all members get in turn
+    - `has_new_image`: the image changes, but not the release
+    - `former_version`: the release before an upgrade or downgrade
+    - `raises_revision`: a restore bumps the revision far above the old one
+    - `copies_first`: a SafetySnapshot value
     """
 
     name: str
@@ -175,7 +177,7 @@ class ClusterSpec:
     has_new_quota: bool = False
     former_version: str = ""
     raises_revision: bool = False
-    # A restore first takes a snapshot of the volumes that the previous one kept.
+    # A restore first takes a snapshot of the volumes retained by the previous one.
     saves_earlier: bool = False
     copies_first: str = SafetySnapshot.NO
 
@@ -185,12 +187,12 @@ class ClusterSpec:
 
     @property
     def peers(self) -> tuple[MemberSpec, ...]:
-        """Those that take part in raft: voters and learners."""
+        """Return the members that take part in raft: voters and learners."""
         return tuple(m for m in self.members if m.role != Role.PROXY)
 
     @property
     def about(self) -> tuple[MemberSpec, ...]:
-        """The members that the operation is about and that are still there."""
+        """Return the operation's targeted members that are still in the definition."""
         known = {member.name: member for member in self.members}
         return tuple(known[name] for name in self.named if name in known)
 
@@ -212,7 +214,7 @@ class ClusterSpec:
 
     @property
     def network_name(self) -> str:
-        """The network the members share: the one named, or the cluster's own."""
+        """Return the members' network: the external one, or the cluster's own."""
         return self.network or network_name(self.name)
 
     @property
@@ -237,7 +239,7 @@ class ClusterSpec:
 
     @property
     def has_own_dns(self) -> bool:
-        """A name server of the panel's own runs on the cluster's network."""
+        """Return whether the panel runs a name server on the cluster's network."""
         return self.ticket.dns == DnsKind.MANAGED
 
     @property
@@ -245,18 +247,18 @@ class ClusterSpec:
         return dns_instance_name(self.name)
 
     def host_name(self, member: MemberSpec) -> str:
-        """The name by which the other members reach it."""
+        """Return the host name by which the other members reach the member."""
         if self.bootstrap == BootstrapMode.DNS_SRV:
             return f"{member.name}.{self.ticket.domain}"
         return member.name if self.capabilities.networks else self.dial_address(member)
 
     def peer_url(self, member: MemberSpec) -> str:
-        """Where the other members reach it."""
+        """Return the URL at which the other members reach the member."""
         port = PEER_PORT if self.capabilities.networks else member.peer_port
         return Endpoint(host=self.host_name(member), port=port).url
 
     def client_url(self, member: MemberSpec) -> str:
-        """What the member advertises to clients."""
+        """Return the URL that the member advertises to clients."""
         port = CLIENT_PORT if self.capabilities.networks else member.client_port
         return Endpoint(host=self.host_name(member), port=port).url
 
@@ -269,16 +271,18 @@ class ClusterSpec:
         return Endpoint(host=self.dial_address(member), port=member.peer_port)
 
     def endpoint(self, member: MemberSpec) -> str:
-        """HOST:PORT at which this machine reaches the member's client port."""
+        """Return the HOST:PORT at which this machine reaches the client port."""
         return self.published_client(member).address
 
     def peer_endpoint(self, member: MemberSpec) -> str:
-        """The same for its peer port."""
+        """Return the HOST:PORT at which this machine reaches the peer port."""
         return self.published_peer(member).address
 
     @property
     def asked_first(self) -> MemberSpec:
-        """Whom all the others ask before they bootstrap: etcd sorts the peer URLs."""
+        """Return the voter that others contact first at bootstrap, by sorted peer
+        URL.
+        """
         return min(self.voters, key=self.peer_url)
 
     def dial_address(self, member: MemberSpec) -> str:  # noqa: ARG002 (members share one bind address)
@@ -287,7 +291,7 @@ class ClusterSpec:
 
     @property
     def identity_token(self) -> str:
-        """What etcd makes identities from, besides peer URLs; empty: not known yet."""
+        """Return the token from which etcd derives IDs, or "" if not yet known."""
         if self.snapshot:
             return self.token
         if self.bootstrap in BY_URL:
@@ -297,26 +301,29 @@ class ClusterSpec:
         return self.token
 
     def member_id(self, member: MemberSpec) -> int:
-        """The ID that etcd gave a member that joined, or gives a first one; else 0."""
+        """Return the member's stored or predicted ID, or 0 if it has none yet."""
         if member.etcd_id:
             return int(member.etcd_id, 16)
         return 0 if member.waits_to_join else self.predicted_member_id(member)
 
     def predicted_member_id(self, member: MemberSpec) -> int:
-        """Its ID; 0 for a proxy, and as long as the ticket is not known."""
+        """Return the ID etcd will derive; 0 for a proxy or while the token is
+        unknown.
+        """
         if not self.identity_token or member.role == Role.PROXY:
             return 0
         return member_id([self.peer_url(member)], self.identity_token)
 
     def predicted_cluster_id(self) -> int:
-        """The cluster's ID, from its first members; 0 as long as the ticket is not
-        known."""
+        """Return the ID derived from the first members; 0 while the token is
+        unknown.
+        """
         if not self.identity_token:
             return 0
         return cluster_id(self.predicted_member_id(m) for m in self.peers)
 
     def fingerprint(self) -> str:
-        """A short hash of all that was asked, to tell whether it has changed."""
+        """Return a short hash of the definition, for detecting changes."""
         return spec_hash(self.as_json())
 
     def as_json(self) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""What a request must fulfil whose members meet by SRV records of a domain."""
+"""Validation of requests that use DNS SRV discovery."""
 
 from collections.abc import Iterator, Sequence
 
@@ -14,7 +14,7 @@ from clusters.core.subnets import address_problems, subnet_problem
 from clusters.core.text import say
 from clusters.core.ticketing import dns_kind
 
-# On an existing network only the engine knows the subnet; it is asked before a start.
+# Only the engine knows an existing network's subnet; it is checked before the start.
 ANY_SUBNET = "0.0.0.0/0"
 
 
@@ -96,7 +96,7 @@ def _address_problems(
 
 
 def _container_problems(request: ClusterRequest) -> Iterator[Problem]:
-    """Containers have lasting addresses, which the zone names."""
+    """Validate the fixed container addresses that the zone refers to."""
     discovery = request.discovery
     if request.network and not discovery.addresses:
         text = say(

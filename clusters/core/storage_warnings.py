@@ -1,4 +1,4 @@
-"""Conditions of the snapshot storage that are shown on a cluster."""
+"""Warnings about snapshot storage that are shown on a cluster."""
 
 from clusters.core.text import say
 
@@ -6,7 +6,7 @@ FULL = "snapshots_full"
 CAPPED = "snapshots_capped"
 SUSPENDED = "retention_suspended"
 
-# A label, what is wrong and what to do, by code.
+# Label, description and advice for each code.
 MESSAGES = {
     FULL: (
         say("snapshot cap reached"),

@@ -1,4 +1,4 @@
-"""What a request for a discovery store must fulfil."""
+"""Validation of requests for discovery stores."""
 
 from collections.abc import Iterator
 
@@ -13,7 +13,7 @@ from clusters.core.text import Text, say
 
 
 def managed_store_problems(request: StoreRequest) -> Iterator[Problem]:
-    """Those of a store that the panel is to run; the rest is said of its cluster."""
+    """Validate a managed store; its other fields are validated as a cluster."""
     yield from _protocol_problems(request)
     if request.volume and not is_object_name(request.volume):
         text = say("Use letters, digits, dots, hyphens and underscores.")
@@ -21,7 +21,7 @@ def managed_store_problems(request: StoreRequest) -> Iterator[Problem]:
 
 
 def external_store_problems(request: StoreRequest) -> Iterator[Problem]:
-    """Everything wrong with a store that is there already."""
+    """Validate a request for an external store."""
     yield from _protocol_problems(request)
     if not is_dns_label(request.name) or request.name in RESERVED:
         yield _problem("name", "name_invalid", dns_label_message())
@@ -51,7 +51,7 @@ def external_store_problems(request: StoreRequest) -> Iterator[Problem]:
 
 
 def _address_problem(request: StoreRequest, url: str) -> Text | None:
-    """Members of v3 discovery may be given several endpoints, none of them empty."""
+    """Validate a store URL; v3 allows a comma-separated list of endpoints."""
     if not url:
         return None
     several = request.protocol == StoreProtocol.V3

@@ -1,4 +1,4 @@
-"""Addresses for a network whose members are found by fixed ones."""
+"""Allocation and validation of subnets and fixed member addresses."""
 
 import hashlib
 from collections.abc import Iterable, Iterator, Sequence
@@ -6,7 +6,7 @@ from ipaddress import IPv4Address, IPv4Network
 
 from clusters.core.text import Text, say
 
-# Private ranges that engines give to a network of their own last, or never.
+# Private ranges that engines assign to their own networks last, or never.
 _RANGES = (IPv4Network("10.213.0.0/16"), IPv4Network("172.30.0.0/16"))
 _PREFIX = 24
 
@@ -18,16 +18,16 @@ _PRIVATE = tuple(
 # An engine takes the first address of a subnet for its gateway.
 _GATEWAY = 1
 _NAME_SERVER = 2
-# Addresses below are left to containers that a person adds by hand.
+# Lower addresses are left for containers that users add manually.
 _FIRST_MEMBER = 11
 _FIRST_MEMBER_OF_SMALL = 3
 
 
 def free_subnet(taken: Iterable[str], seed: str) -> str | None:
-    """A /24 that overlaps none of those taken, or None when all are.
+    """Return a /24 that overlaps none of `taken`, or None if none is free.
 
-    The same seed finds the same one, so that a plan which is made again stays as it
-    was; different seeds begin at different places, so that two rarely meet.
+    The same seed gives the same subnet, so replanning is stable. Different seeds start
+    at different offsets, so collisions are rare.
     """
     used = [network for text in taken if (network := _parse_network(text))]
     candidates = [net for block in _RANGES for net in block.subnets(new_prefix=_PREFIX)]
@@ -41,14 +41,14 @@ def free_subnet(taken: Iterable[str], seed: str) -> str | None:
 
 
 def is_auto_subnet(subnet: str) -> bool:
-    """Whether `free_subnet` may have chosen it, so that another would do as well."""
+    """Return whether `free_subnet` could have chosen it, so it is replaceable."""
     network = _parse_network(subnet)
     fits = network is not None and network.prefixlen == _PREFIX
     return fits and any(network.subnet_of(block) for block in _RANGES if network)
 
 
 def allocate_addresses(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
-    """The address of the name server, and those of so many members."""
+    """Return the name server's address and those of `count` members."""
     network = IPv4Network(subnet)
     first = _first_member(network, count)
     members = tuple(str(network[first + number]) for number in range(count))
@@ -56,7 +56,7 @@ def allocate_addresses(subnet: str, count: int) -> tuple[str, tuple[str, ...]]:
 
 
 def subnet_problem(written: str, count: int) -> Text | None:
-    """Why so many members cannot live in this subnet."""
+    """Return why the subnet cannot hold `count` members, or None."""
     network = _parse_network(written)
     if network is None or not any(network.subnet_of(block) for block in _PRIVATE):
         return say(
@@ -84,7 +84,7 @@ def subnet_problem(written: str, count: int) -> Text | None:
 def address_problems(
     subnet: str, addresses: Sequence[str], count: int
 ) -> Iterator[Text]:
-    """What is wrong with the addresses that a person gave the members, in order."""
+    """Yield the errors in user-supplied member addresses, in order."""
     network = IPv4Network(subnet)
     if len(addresses) != count:
         yield say(
@@ -117,7 +117,7 @@ def _address_problem(network: IPv4Network, written: str) -> Text | None:
 
 
 def _reserved_addresses(network: IPv4Network) -> dict[IPv4Address, Text]:
-    """Whose an address is that no member can have."""
+    """Return the addresses that members cannot use, each with its reason."""
     return {
         network.network_address: say("it is the subnet's network address"),
         network.broadcast_address: say("it is the subnet's broadcast address"),
@@ -132,7 +132,7 @@ def _first_member(network: IPv4Network, count: int) -> int:
 
 
 def _parse_network(text: str) -> IPv4Network | None:
-    """An engine also names IPv6 subnets; those cannot overlap with ours."""
+    """Parse an IPv4 subnet; None for others, such as an engine's IPv6 subnets."""
     try:
         return IPv4Network(text, strict=False)
     except ValueError:

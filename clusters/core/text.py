@@ -1,4 +1,4 @@
-"""Sentences for people: a template and its values, translated where they are shown."""
+"""User-facing messages: a template and its values, translated when displayed."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -9,9 +9,9 @@ Value = Union[str, int, float, "Text"]
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """One sentence; `template` is the key of the translation catalogue.
+    """A message whose `template` is the key in the translation catalog.
 
-    A value may be a sentence itself: "{host} cannot be used: {reason}".
+    A value may itself be a message, as in "{host} cannot be used: {reason}".
     """
 
     template: str
@@ -45,16 +45,16 @@ NOTHING = Text("")
 
 
 def say(template: str, /, **params: Value) -> Text:
-    """Make a sentence; translators find every literal given to this function."""
+    """Create a message; literal templates are extracted for translation."""
     return Text(template, params)
 
 
 def say_count(count: int, one: str, many: str, /, **params: Value) -> Text:
-    """The sentence for one, or that for any other number; both know {count}."""
+    """Create a singular or plural message; both templates can use {count}."""
     return Text(one if count == 1 else many, {"count": count, **params})
 
 
 def quote(raw: str, limit: int = 400) -> Text:
-    """Wrap words that came from outside: shown as they are, but for the best known."""
+    """Wrap external text, which is shown verbatim except for well-known messages."""
     clean = "".join(c if c.isprintable() else " " for c in raw)
     return Text("{words}", {"words": clean[:limit]})

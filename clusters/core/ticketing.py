@@ -1,6 +1,6 @@
-"""What the members of a request will be handed to meet: the ticket, as drafted.
+"""Construction of the discovery config for a cluster request.
 
-A fresh token is not chosen here: each attempt gets its own, when its plan is frozen.
+Tokens are not generated here: each attempt gets its own when its plan is frozen.
 """
 
 from collections.abc import Mapping, Sequence
@@ -39,7 +39,7 @@ def build_discovery_config(
     chosen: Sequence[HostCandidate],
     resources: DiscoveryResources,
 ) -> DiscoveryConfig:
-    """The ticket of a request whose problems are none."""
+    """Return the discovery config for a validated request."""
     match BootstrapMode(request.bootstrap):
         case BootstrapMode.STATIC:
             return NO_DISCOVERY_CONFIG
@@ -61,19 +61,19 @@ def build_discovery_config(
 def with_token(
     config: DiscoveryConfig, mode: BootstrapMode, token: str
 ) -> DiscoveryConfig:
-    """The ticket with a token of this attempt."""
+    """Return the config with this attempt's token."""
     if mode == BootstrapMode.DISCOVERY_V3:
         return replace(config, token=token)
     return replace(config, url=v2_url(config.endpoints[0], token))
 
 
 def v2_url(endpoint: str, token: str) -> str:
-    """The discovery URL of a token that this panel chose, at a store of etcd's."""
+    """Return the v2 discovery URL of a panel-generated token in a store."""
     return f"{endpoint.rstrip('/')}{V2_KEYS}{REGISTRY}/{token}"
 
 
 def discovery_url_path(url: str) -> str:
-    """The path of a discovery URL, by which its registry knows the token."""
+    """Return the path of a discovery URL, which identifies the token."""
     address = parse_url(url)
     return address.path if address else ""
 
@@ -81,9 +81,9 @@ def discovery_url_path(url: str) -> str:
 def select_store(
     request: ClusterRequest, protocol: StoreProtocol, resources: DiscoveryResources
 ) -> StoreCandidate | None:
-    """The store a request names, or the only sensible one when it names none.
+    """Return the store that the request names, or else the best matching one.
 
-    A store on the same host comes first: its members reach it in any case.
+    A store on the same host is preferred, because members can always reach it.
     """
     named = request.discovery.store
     if named:
@@ -94,7 +94,7 @@ def select_store(
 
 
 def find_store_by_url(url: str, resources: DiscoveryResources) -> StoreCandidate | None:
-    """The store of this panel that answers at a URL, by whichever of its addresses."""
+    """Return the known store that has this URL's origin as any of its addresses."""
     origin = origin_of(url)
     return next((s for s in resources.stores.values() if origin in _origins(s)), None)
 
@@ -102,7 +102,7 @@ def find_store_by_url(url: str, resources: DiscoveryResources) -> StoreCandidate
 def store_url_for_members(
     store: StoreCandidate, request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> str:
-    """Where the members of a request reach a store; empty when they cannot."""
+    """Return the URL at which the members reach a store, or "" if they cannot."""
     if not store.is_managed:
         return _external_url(store, chosen)
     if not (store.is_on_network and chosen[0].capabilities.networks):
@@ -113,7 +113,7 @@ def store_url_for_members(
 
 
 def _external_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
-    """A store that is there already; in a container 127.0.0.1 is the container."""
+    """Return an external store's URL, or "" if containers would need loopback."""
     read = [parse_url(url) for url in store.member_url.split(",")]
     is_local = any(address and is_loopback(address.host) for address in read)
     return "" if is_local and not chosen[0].capabilities.local else store.member_url
@@ -128,7 +128,7 @@ def attach_host(
     request: ClusterRequest,
     chosen: Sequence[HostCandidate],
 ) -> str:
-    """The host on which a store's container must join the members' network."""
+    """Return the host on which the store must join the members' network, or ""."""
     if store is None or not store.is_on_network:
         return ""
     is_same_host = any(candidate.name == store.host for candidate in chosen)
@@ -136,8 +136,10 @@ def attach_host(
 
 
 def _published_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
-    """By a port of its host: processes of this machine reach any, containers only
-    those that are published beyond loopback."""
+    """Return the URL of the store's published port, or "" if it is unreachable.
+
+    Local processes reach any port, containers only those published beyond loopback.
+    """
     if chosen[0].capabilities.local:
         dial = LOOPBACK if store.bind_address == ANY_ADDRESS else store.bind_address
         return f"http://{dial}:{store.client_port}"
@@ -199,7 +201,7 @@ def _v3_config(
 
 
 def dns_kind(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> DnsKind:
-    """Who keeps the zone: as asked; else the panel, where it can."""
+    """Return the requested zone manager, defaulting to the panel where possible."""
     requested = request.discovery
     if requested.dns:
         return DnsKind(requested.dns)
@@ -234,8 +236,10 @@ def _subnet(
     chosen: Sequence[HostCandidate],
     resources: DiscoveryResources,
 ) -> str:
-    """The subnet of a network that the panel makes; containers need lasting
-    addresses in it, for the zone names them."""
+    """Return the subnet for the cluster's own network.
+
+    The zone refers to the containers' addresses, so these must be fixed.
+    """
     if not chosen[0].capabilities.networks or request.network:
         return ""
     if request.discovery.subnet:
@@ -251,8 +255,7 @@ def _subnet(
 def with_fixed_addresses(
     members: Sequence[MemberSpec], request: ClusterRequest, config: DiscoveryConfig
 ) -> tuple[MemberSpec, ...]:
-    """The members with the addresses that the zone names, where they run in
-    containers."""
+    """Assign to container members the fixed addresses that the zone refers to."""
     requested = request.discovery.addresses
     if not requested and not config.subnet:
         return tuple(members)
@@ -264,6 +267,6 @@ def with_fixed_addresses(
 
 
 def default_port_pair(leased: Mapping[int, str]) -> tuple[int, int] | None:
-    """The ports that tutorials give to a discovery store, when they are free."""
+    """Return the ports that tutorials use for a discovery store, if they are free."""
     pair = (23790, 23800)
     return None if any(port in leased for port in pair) else pair

@@ -4,7 +4,7 @@ from collections.abc import Collection
 
 SIZES = (1, 3, 5, 7)
 MAX_SIZE = 7
-# Members of one block of ports: voters, and proxies beyond them.
+# Members per port block, including proxies.
 BLOCK_MEMBERS = 9
 
 # Below the ephemeral range of Linux (32768-60999), where an outgoing connection
@@ -17,17 +17,17 @@ FIRST_PORT = 1024
 
 
 def quorum(voters: int) -> int:
-    """How many voters must agree: the majority."""
+    """Return the majority of `voters`."""
     return voters // 2 + 1
 
 
 def failures_survived(voters: int) -> int:
-    """How many voters may be lost while the rest still makes a quorum."""
+    """Return how many voters can fail without losing the quorum."""
     return voters - quorum(voters)
 
 
 def port_blocks(size: int) -> tuple[tuple[tuple[int, int], ...], ...]:
-    """Every block of (client, peer) port pairs for a cluster of that size."""
+    """Return all blocks of (client, peer) port pairs for a cluster of this size."""
     last = LAST_PORT - BLOCK
     return tuple(
         tuple((base + n, base + PEER_OFFSET + n) for n in range(size))
@@ -36,7 +36,7 @@ def port_blocks(size: int) -> tuple[tuple[tuple[int, int], ...], ...]:
 
 
 def free_block(size: int, taken: Collection[int]) -> tuple[tuple[int, int], ...] | None:
-    """The first block of which no port is taken, or None when all are."""
+    """Return the first block with no port in `taken`, or None."""
     busy = set(taken)
     for block in port_blocks(size):
         if not any(port in busy for pair in block for port in pair):
@@ -45,5 +45,5 @@ def free_block(size: int, taken: Collection[int]) -> tuple[tuple[int, int], ...]
 
 
 def failures_left(size: int, serving: int) -> int:
-    """How many more of `size` members may be lost while `serving` of them serve."""
+    """Return how many more members can fail while `serving` of `size` serve."""
     return min(max(serving - quorum(size), 0), failures_survived(size))

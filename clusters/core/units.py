@@ -1,4 +1,4 @@
-"""A cluster as systemd units that run without the panel, one for each member."""
+"""Export of a cluster as systemd units, one per member, that need no panel."""
 
 import re
 
@@ -13,12 +13,12 @@ from clusters.core.leaving import build_standalone_container, static_flags
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 _DOCKER = "/usr/bin/docker"
-# Words of these characters mean the same to systemd with and without quotes.
+# Arguments made of these characters need no quotes in systemd.
 _PLAIN = re.compile(r"[A-Za-z0-9_./:=,@+-]+")
 
 
 def export_units(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
-    """The text of each unit by its file name."""
+    """Return the text of each unit, by file name."""
     return {
         f"{spec.instance(member)}.service": _unit(spec, member, repository)
         for member in spec.members
@@ -64,15 +64,18 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
 
 
 def _preceding_units(spec: ClusterSpec, member: MemberSpec) -> list[str]:
-    """Members that start together would each make the network: an old engine lets
-    them, and then runs nothing on a name that several have."""
+    """Return the units that must start before this member's.
+
+    Members that start together would each create the network. Old engines allow that,
+    then refuse to use the ambiguous name.
+    """
     names = [f"{spec.instance(other)}.service" for other in spec.on(member.host)]
     position = names.index(f"{spec.instance(member)}.service")
     return names[:position] if spec.owns_network else []
 
 
 def _install_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    """How to start the members of one machine: none serves before most of them run."""
+    """Return instructions to start a machine's members together, for a quorum."""
     names = [spec.instance(other) for other in spec.on(member.host)]
     command = f"#   systemctl enable --now {' '.join(names)}"
     if spec.size == 1:
@@ -93,10 +96,10 @@ def _requirement_notes(spec: ClusterSpec) -> tuple[str, ...]:
 
 
 def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    """A user `etcd` must be there; its folder is made by systemd.
+    """Return the service lines for a process, which needs an `etcd` user.
 
-    etcd says that it is ready when there is a quorum. That may take until somebody has
-    started the other members, so systemd must not end it for being late.
+    systemd creates the data folder. etcd reports readiness only with a quorum, which
+    may have to wait for the other members, so the start has no timeout.
     """
     folder = spec.instance(member)
     flags = static_flags(spec, member, f"/var/lib/{folder}")
@@ -118,8 +121,11 @@ def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
 def _docker_service(
     spec: ClusterSpec, member: MemberSpec, repository: str
 ) -> tuple[str, ...]:
-    """systemd restarts the container. One of the name makes room for it, also one that
-    runs: it is left behind when the client was killed that systemd watched."""
+    """Return the service lines for a container that systemd restarts.
+
+    An existing container of that name is removed first, even if it runs: it is left
+    over when the docker client that systemd supervised was killed.
+    """
     container = build_standalone_container(spec, member, repository)
     create = network_create_args(spec)
     return (
@@ -131,7 +137,7 @@ def _docker_service(
 
 
 def format_exec_line(*words: str) -> str:
-    """A command line as systemd reads it: its own quotes, `%` and `$` doubled."""
+    """Format a command line with systemd's quoting, doubling `%` and `$`."""
     return " ".join(_quoted(word) for word in words)
 
 

@@ -1,7 +1,7 @@
-"""The way from one release of etcd to another, and what stands against it.
+"""Upgrade and downgrade paths between etcd releases, and their validation.
 
 Sources: etcd's upgrade and downgrade guides, https://etcd.io/docs/v3.7/upgrades/ and
-https://etcd.io/docs/v3.7/downgrades/; each stretch was gone with real members.
+https://etcd.io/docs/v3.7/downgrades/. Each hop was tested with real members.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator
@@ -21,7 +21,7 @@ from clusters.core.text import Text, say
 MinorVersion = tuple[int, int]
 _Validator = Callable[[ClusterSpec, Version, Version], Iterator[Problem]]
 
-# Older members of the line before do not get along with the first new one.
+# Older patches of the previous minor version are incompatible with the new one.
 _MIN_PREVIOUS_PATCH: dict[MinorVersion, Version] = {
     (3, 6): Version(3, 5, 32),
     (3, 7): Version(3, 6, 11),
@@ -32,7 +32,7 @@ MIN_DOWNGRADE_TARGET: MinorVersion = (3, 5)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class UpgradeHop:
-    """One release on the way, why it comes there, and what leads back from it."""
+    """One release on an upgrade path, why it is needed and how to undo it (`back`)."""
 
     version: str
     reason: Text
@@ -40,7 +40,7 @@ class UpgradeHop:
 
 
 def find_upgrade_path(current: Version, goal: Version) -> tuple[UpgradeHop, ...]:
-    """All releases that members run one after the other; empty where no way leads."""
+    """Return the releases to run in order; empty if there is no path."""
     if not {current.major_minor, goal.major_minor} <= MINOR_RELEASES.keys():
         return ()
     if goal.major_minor == current.major_minor:
@@ -53,20 +53,20 @@ def find_upgrade_path(current: Version, goal: Version) -> tuple[UpgradeHop, ...]
 
 
 def find_path_to_newest(current: Version) -> tuple[UpgradeHop, ...]:
-    """That to the newest release that the panel knows."""
+    """Return the path to the newest release that the panel knows."""
     newest = max(minor.newest for minor in MINOR_RELEASES.values())
     return find_upgrade_path(current, newest) if newest > current else ()
 
 
 def default_upgrade_target(current: str) -> str:
-    """The next release on the way to the newest one; the same when there is none."""
+    """Return the next release toward the newest, or `current` if there is none."""
     version = Version.parse(current)
     hops = find_path_to_newest(version) if version else ()
     return hops[0].version if hops else current
 
 
 def default_downgrade_target(current: str) -> str:
-    """The newest patch of the minor release below; the same when there is none."""
+    """Return the newest patch of the previous minor version, or else `current`."""
     version = Version.parse(current)
     below = MINOR_RELEASES.get((version.major, version.minor - 1)) if version else None
     return str(below.newest) if below else current
@@ -139,13 +139,13 @@ def _format_minor(minor: MinorVersion) -> str:
 
 
 def with_version(spec: ClusterSpec, version: str, image: str = "") -> ClusterSpec:
-    """The definition with another release, and the image that carries it."""
+    """Return the definition with another release and the matching image."""
     image = image or retag_image(spec.image, version) or ""
     return replace(spec, version=version, image=image)
 
 
 def retag_image(image: str, version: str) -> str | None:
-    """The same image of another release; None when its reference does not tell it."""
+    """Return the image retagged for a release; None if its tag has no version."""
     parts = split_reference(image)
     if parts is None or parts[1:] == ("", ""):
         return image
@@ -157,7 +157,7 @@ def retag_image(image: str, version: str) -> str | None:
 def upgrade_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
-    """Of a newer release; `running` are the releases that members have now."""
+    """Validate an upgrade; `running` are the members' current releases."""
     return _problems(
         spec,
         goal,
@@ -169,7 +169,7 @@ def upgrade_problems(
 def downgrade_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
-    """Of an older release."""
+    """Validate a downgrade."""
     return _problems(
         spec,
         goal,
@@ -181,7 +181,7 @@ def downgrade_problems(
 def _problems(
     spec: ClusterSpec, goal: str, check_direction: _Validator, common: Iterable[Problem]
 ) -> Iterator[Problem]:
-    """The direction matters only where nothing else is wrong."""
+    """Yield the common problems, then check the direction if none is an error."""
     problems = tuple(common)
     yield from problems
     current, target = Version.parse(spec.version), Version.parse(goal)
@@ -238,7 +238,7 @@ def _downgrade_direction_problems(
 def _common_problems(
     spec: ClusterSpec, goal: str, image: str, running: Collection[str]
 ) -> Iterator[Problem]:
-    """What does not depend on the direction."""
+    """Yield the problems that apply to both upgrades and downgrades."""
     problems = tuple(version_problems(goal))
     yield from problems
     target = Version.parse(goal)
@@ -268,7 +268,7 @@ def _common_problems(
 def host_release_problems(
     candidates: Iterable[HostCandidate], goal: str
 ) -> Iterator[Problem]:
-    """Whether hosts without images have a release, or can get it."""
+    """Yield a problem for each host that lacks the release and cannot get it."""
     for candidate in candidates:
         facts = candidate.facts
         if facts is None or goal in facts.versions or facts.pullable:
@@ -283,7 +283,7 @@ def host_release_problems(
 
 
 def upgrade_path_problems(current: Version, target: Version) -> Iterator[Problem]:
-    """One minor release at a time, and from a patch that gets along with it."""
+    """Require one minor version at a time, starting from a compatible patch."""
     if target.major_minor == current.major_minor:
         return
     if target.major_minor != (current.major, current.minor + 1):
@@ -301,7 +301,7 @@ def upgrade_path_problems(current: Version, target: Version) -> Iterator[Problem
 
 
 def authentication_problems(running: str, goal: str) -> Iterator[Problem]:
-    """For a cluster with authentication enabled; see etcd's guide upgrade_3_5."""
+    """Warn about upgrading 3.4 with authentication; see etcd's guide upgrade_3_5."""
     current, target = Version.parse(running), Version.parse(goal)
     if (
         current
@@ -332,7 +332,7 @@ def _format_path(current: Version, target: Version) -> str:
 
 
 def _removed_feature_problems(spec: ClusterSpec, target: Version) -> Iterator[Problem]:
-    """What newer releases no longer do."""
+    """Yield problems for features in use that the target release has removed."""
     incompatibilities = (
         check_proxy_support(spec.bootstrap, target) if spec.proxies else None,
         check_store_support(StoreProtocol(spec.serves), target)

@@ -1,4 +1,4 @@
-"""The state of a cluster, in one word and a few reliable sentences.
+"""Health summary of a cluster: its state, the cause and the advice.
 
 `healthy` means that the cluster's own members answer linearizable reads, that no known
 alarm or quota blocks writes, and that nothing threatens the data.
@@ -35,12 +35,12 @@ _STATUS_LABELS: Mapping[MemberStatus, Text] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberHealth:
-    """One voter as it was last observed.
+    """The health of one voter as last observed.
 
-    `error` says why a reachable member does not serve, `advice` how to fix it.
-    `is_port_taken`: another program holds its port. `is_emptied`: it still runs, but its
-    data was deleted. `is_stopped`: a person stopped it. `cause` says why it is
-    down.
+    `error` explains why a reachable member does not serve, and `advice` how to fix it.
+    `is_port_taken` means another program holds its port. `is_emptied` means it still
+    runs although its data was deleted. `is_stopped` means a user stopped it. `cause` is
+    the code for why it is down.
     """
 
     name: str
@@ -56,10 +56,10 @@ class MemberHealth:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HealthSummary:
-    """What is wrong, why, what to do, and the commands for it.
+    """A cluster's state with a headline (`what`), cause (`why`) and advice (`do`).
 
-    `code` is that of the first concern; `notes` are the concerns that the sentences do
-    not cover.
+    `code` and `commands` belong to the main issue; `notes` are the issues that the
+    messages do not cover.
     """
 
     state: ClusterState
@@ -71,7 +71,7 @@ class HealthSummary:
     notes: tuple[HealthIssue, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
-        """As it is kept; its state is kept beside it."""
+        """Serialize for storage; the state is stored separately."""
         return {
             "what": self.what.as_json(),
             "why": self.why.as_json(),
@@ -88,7 +88,7 @@ def summarize_health(
     *,
     restarts: bool = True,
 ) -> HealthSummary:
-    """One cluster in words. `restarts`: the panel starts stopped members by itself."""
+    """Summarize a cluster's health. `restarts` is whether automatic repair is on."""
     if not members or all(m.status == MemberStatus.UNKNOWN for m in members):
         return HealthSummary(state=ClusterState.UNKNOWN, what=say("Not checked yet."))
     state, what = _quorum_state(members)
@@ -129,7 +129,7 @@ def summarize_health(
 
 
 def shared_host_note(spec: ClusterSpec) -> Text:
-    """Qualifies "survives 1 more failure" if the quorum depends on a single host."""
+    """Return a caveat if the quorum depends on a single host."""
     hosts = Counter(member.host for member in spec.voters if member.counts)
     size = hosts.total()
     for host, count in hosts.most_common(1):
@@ -149,7 +149,7 @@ def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
     if serving >= quorum(size):
         state = ClusterState.HEALTHY if serving == size else ClusterState.DEGRADED
         return state, describe_fault_tolerance(serving, size)
-    # Whether there is a quorum cannot be told from here; a stranger's port tells it.
+    # If no member answers, the quorum is unknown, unless a foreign process has a port.
     if all(
         m.status == MemberStatus.UNREACHABLE and not m.is_port_taken for m in members
     ):
@@ -193,10 +193,10 @@ def _status_label(member: MemberHealth) -> Text:
 def _recovery_advice(
     members: Sequence[MemberHealth], down: Sequence[MemberHealth], *, restarts: bool
 ) -> Text:
-    """Advice that promises only what the panel will really do."""
+    """Return advice that promises only what the panel will actually do."""
     statuses = {member.status for member in down if not member.is_port_taken}
     if not statuses:
-        return NOTHING  # whoever is at a port is a concern of its own
+        return NOTHING  # a taken port is reported as a separate issue
     is_out_of_reach = statuses == {MemberStatus.UNREACHABLE}
     known = (
         member.advice for member in down if member.advice and not member.is_port_taken

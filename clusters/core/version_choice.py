@@ -1,4 +1,4 @@
-"""Resolve a minor version such as `3.6` to its newest patch release."""
+"""Resolution of a minor version such as `3.6` to its newest patch release."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -15,10 +15,10 @@ def resolve_version(
     image: str = "",
     running: str = "",
 ) -> str:
-    """The newest patch of a minor version that all hosts have or can download.
+    """Return the newest patch of a minor version that all hosts have or can get.
 
-    An image whose tag is of that minor version decides. The result is never an older
-    patch than the `running` one. Any other text is returned unchanged.
+    An image tagged with that minor version takes precedence. The result is never an
+    older patch than `running`. Any other text is returned unchanged.
     """
     first = Version.parse(f"{text.strip()}.0")
     if first is None or first.major_minor not in MINOR_RELEASES:
@@ -42,7 +42,7 @@ def resolve_version(
 def with_full_version(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> ClusterRequest:
-    """The request with its version resolved for its hosts."""
+    """Return the request with its version resolved for its hosts."""
     hosts = [candidates[name] for name in request.hosts if name in candidates]
     version = resolve_version(request.version, hosts, image=request.image)
     return replace(request, version=version)

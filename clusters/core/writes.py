@@ -1,4 +1,4 @@
-"""Decide which alarms are obsolete, and explain what blocks writes to a cluster."""
+"""Detection of obsolete alarms, and explanations of what blocks writes."""
 
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
@@ -29,7 +29,7 @@ class Alarm(NamedTuple):
 
 
 def has_headroom(spec: ClusterSpec, reports: Reports) -> bool:
-    """Whether a large request fits below the quota on every member."""
+    """Return whether a large request fits below the quota on every member."""
     sizes = ((report.db_size, get_quota(spec, report)) for report in reports.values())
     return all(
         size + min(_HEADROOM, quota * _HEADROOM_SHARE) <= quota for size, quota in sizes
@@ -43,9 +43,9 @@ def obsolete_alarms(
     *,
     hashes_match: bool,
 ) -> frozenset[Alarm]:
-    """The alarms that can be disarmed safely.
+    """Return the alarms that can be disarmed safely.
 
-    Snapshots and removed members leave alarms of IDs that are not members. etcd 3.5
+    Snapshots and removed members leave alarms for IDs that are not members. etcd 3.5
     reports real corruption with the ID 0, so that alarm needs matching hashes.
     """
     members = {m.id for report in reports.values() for m in report.members}
@@ -67,7 +67,7 @@ def write_blocker(
     *,
     is_defragmented: bool,
 ) -> Failed | None:
-    """The failure for alarms that still apply, or for a database over its quota."""
+    """Return the failure for active alarms or an exceeded quota, if any."""
     if corrupt := {alarm.member_id for alarm in alarms if alarm.kind == CORRUPT}:
         return _corruption_failure(spec, reports, corrupt)
     largest = find_fullest_member(spec, reports)
@@ -79,7 +79,7 @@ def write_blocker(
 def needs_credentials(
     spec: ClusterSpec, kinds: Collection[str], reason: Text
 ) -> Failed:
-    """The failure for alarms that etcd does not let the panel list or disarm."""
+    """Return the failure for alarms that the panel may not list or disarm."""
     return Failed(
         code=WRITES_BLOCKED,
         why=say(
@@ -98,7 +98,7 @@ def needs_credentials(
 
 
 def write_failed(spec: ClusterSpec, reason: Text) -> Failed:
-    """The failure for any cause other than an alarm or the quota."""
+    """Return the failure for any cause other than an alarm or the quota."""
     return Failed(
         code=WRITES_BLOCKED,
         why=say("The cluster did not accept a test write: {why}", why=reason),
@@ -184,7 +184,7 @@ def _no_space_failure(
 
 
 def larger_quota(size: int, quota: int) -> int:
-    """A quota to propose: doubled until the database fills at most two thirds."""
+    """Return the quota doubled until the database fills at most two thirds."""
     proposed = 2 * quota
     while 3 * size > 2 * proposed:
         proposed *= 2

@@ -1,4 +1,4 @@
-"""What every bootstrap mode can do."""
+"""Protocols for bootstrap modes, discovery stores and name servers."""
 
 from collections.abc import Mapping
 from typing import Protocol
@@ -9,40 +9,43 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 
 
 class Discovery(Protocol):
-    """One way for members to meet: the flags that decide a first start."""
+    """A bootstrap mode: supplies the etcd flags for a member's first start."""
 
     def flags(self, spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]: ...
 
 
 class Registry(Protocol):
-    """Where members register; a key is a token (v3), or the path of its URL."""
+    """A store in which members register.
+
+    A key is a token (v3) or the path of the token's URL (v2).
+    """
 
     def probe(self) -> ObservedStore: ...
 
     def inspect(self, key: str) -> ObservedToken | None:
-        """The token as it is now; None when there is no such token."""
+        """Return the token's current state, or None if it does not exist."""
         ...
 
 
 class WritableRegistry(Registry, Protocol):
-    """A store, whose tokens the panel itself makes."""
+    """A store in which the panel creates tokens itself."""
 
     def write_size(self, key: str, size: int) -> None:
-        """Make sure that the token has this size; refused when it has another."""
+        """Set the token's cluster size; raise if it already has a different one."""
         ...
 
     def delete_token(self, key: str) -> None: ...
 
 
 class TokenIssuer(Protocol):
-    """A service that chooses its tokens itself."""
+    """A discovery service that generates its own tokens."""
 
     def create_token(self, size: int) -> str:
-        """A fresh discovery URL."""
+        """Return a new discovery URL."""
         ...
 
 
 class NameServers(Protocol):
-    """The name servers that members will ask."""
+    """The name servers that members will query."""
 
     def inspect(self, zone: Zone) -> Mapping[str, ObservedZone]: ...

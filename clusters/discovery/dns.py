@@ -1,4 +1,4 @@
-"""Ask name servers for the records by which members meet, each server by itself."""
+"""DNS client that queries each name server for a cluster's SRV and A records."""
 
 import ipaddress
 import time
@@ -22,9 +22,9 @@ from clusters.core.errors import Unavailable
 from clusters.core.meeting import SrvRecord
 from clusters.core.text import quote, say
 
-# The UDP size that etcd's resolver offers; longer answers come over TCP.
+# The UDP payload size that etcd's resolver advertises; longer answers use TCP.
 _UDP_SIZE = 1232
-# Limits for one server: total seconds, records of a name, aliases of a name.
+# Limits per server: total seconds, records per name, aliases per name.
 _MAX_SECONDS = 20.0
 _MAX_RECORDS = 64
 _MAX_ALIASES = 8
@@ -36,9 +36,9 @@ _FAILED_ADVICE = say("Check that it serves this domain or forwards queries for i
 
 
 class Resolver:
-    """Asks the name servers it is given; without any, those of this machine.
+    """Queries the given name servers, or the system's if none are given.
 
-    Nothing is kept between two looks. A server is "ADDRESS" or "ADDRESS:PORT".
+    Nothing is cached. A server is "ADDRESS" or "ADDRESS:PORT".
     """
 
     def __init__(
@@ -48,10 +48,10 @@ class Resolver:
         self._timeout = timeout
 
     def inspect(self, zone: Zone) -> dict[str, ObservedZone]:
-        """What every server says of a zone, all asked side by side.
+        """Query all servers in parallel and return each one's view of the zone.
 
-        A server without a usable answer has a code; when none has one, that is
-        Unavailable.
+        The result of a server that failed has an error code. Raises Unavailable if all
+        of them fail.
         """
         servers = self._name_servers or _get_system_name_servers()
         with ThreadPoolExecutor(max_workers=len(servers)) as pool:
@@ -76,7 +76,7 @@ class Resolver:
 
 @dataclass
 class _ServerLookup:
-    """The questions of one look to one server, and those it would not answer."""
+    """The queries to one name server during one check, and the names it refused."""
 
     server: str
     timeout: float
@@ -105,7 +105,7 @@ class _ServerLookup:
         return ObservedZone(srv=srv, addresses=addresses, refused=self.refused)
 
     def srv_records(self, name: str) -> tuple[SrvRecord, ...]:
-        """The SRV records of a name in one order, whatever that of the answer."""
+        """Return a name's SRV records, sorted so that answer order is irrelevant."""
         found = (
             SrvRecord(
                 name=name,
@@ -131,7 +131,10 @@ class _ServerLookup:
     def _records(
         self, name: str, kind: dns.rdatatype.RdataType
     ) -> Iterable[dns.rdata.Rdata]:
-        """Follow aliases: a server that does not look further names only the next."""
+        """Return a name's records, following CNAMEs.
+
+        A non-recursive server returns only the next alias in the chain.
+        """
         query_name = dns.name.from_text(name)
         for _ in range(_MAX_ALIASES):
             response = self._exchange(query_name, kind)
@@ -151,14 +154,14 @@ class _ServerLookup:
     ) -> dns.message.QueryMessage:
         query = dns.message.make_query(name, kind, use_edns=0, payload=_UDP_SIZE)
         response = self._send(query)
-        if response.rcode() in _NO_EDNS_RCODES:  # an old server
+        if response.rcode() in _NO_EDNS_RCODES:  # no EDNS
             response = self._send(dns.message.make_query(name, kind))
         return response
 
     def _send(self, query: dns.message.QueryMessage) -> dns.message.QueryMessage:
         try:
             return self._send_once(query)
-        except dns.exception.Timeout:  # a datagram may be lost
+        except dns.exception.Timeout:  # UDP packets can be lost
             return self._send_once(query)
 
     def _send_once(self, query: dns.message.QueryMessage) -> dns.message.QueryMessage:
@@ -173,7 +176,7 @@ class _ServerLookup:
 
 
 def _get_system_name_servers() -> tuple[str, ...]:
-    """Those that the machine's own programs ask, as they are at this moment."""
+    """Return the name servers currently configured on this machine."""
     try:
         found = dns.resolver.Resolver().nameservers
     except (dns.exception.DNSException, OSError) as error:
@@ -189,7 +192,7 @@ def _get_system_name_servers() -> tuple[str, ...]:
 
 
 def _split_host_port(server: str) -> tuple[str, int]:
-    """ADDRESS and port; an IPv6 address with a port stands in brackets."""
+    """Split "ADDRESS[:PORT]"; an IPv6 address with a port is in brackets."""
     address, colon, port = server.rpartition(":")
     if not colon or (":" in address and not address.endswith("]")):
         return server.strip("[]"), DNS_PORT
@@ -213,7 +216,7 @@ def _timeout_result(server: str, seconds: float) -> ObservedZone:
 
 
 def _error_result(server: str, error: Exception) -> ObservedZone:
-    """No connection, or an answer that is none: etcd would ask the next server."""
+    """Describe a network error or invalid answer; etcd would try the next server."""
     is_network = isinstance(error, OSError)
     return ObservedZone(
         code="dns_unreachable" if is_network else "dns_failed",

@@ -1,14 +1,14 @@
-"""The flags that tell a member how to find the others.
+"""etcd command-line flags for each discovery mechanism.
 
-They are flags, never environment variables: an etcd that does not know an `ETCD_*`
-variable only warns and starts alone, while an unknown flag stops it.
+Flags are used instead of environment variables: etcd only warns about an unknown
+`ETCD_*` variable and then starts alone, whereas an unknown flag stops it.
 """
 
 from collections.abc import Mapping
 
 from clusters.core.meeting import DiscoveryConfig, StoreAccess
 
-# What `files` is asked for: paths, as the member sees them, of the texts of an access.
+# The keys of `files`, which maps each TLS file to its path as the member sees it.
 TLS_FILES = ("ca", "cert", "key")
 
 _FILE_FLAGS = {
@@ -28,9 +28,10 @@ def v2_flags(discovery_config: DiscoveryConfig) -> tuple[str, ...]:
 def v3_flags(
     discovery_config: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
 ) -> tuple[str, ...]:
-    """Of v3 discovery. The token is the cluster's; endpoints may be written in any way.
+    """Return the flags for v3 discovery.
 
-    `files` has a path for each text of the access: "ca", "cert" and "key".
+    Only the token identifies the cluster, so the spelling of the endpoints may vary.
+    `files` has a path for each PEM text in `access`: "ca", "cert" and "key".
     """
     return (
         f"--discovery-token={discovery_config.token}",
@@ -41,7 +42,7 @@ def v3_flags(
 
 
 def srv_flags(discovery_config: DiscoveryConfig, cluster_token: str) -> tuple[str, ...]:
-    """Of SRV records: those of a domain, or of one service of several in it."""
+    """Return the flags for SRV discovery in a domain, with optional service name."""
     service = f"--discovery-srv-name={discovery_config.service_name}"
     return (
         f"--discovery-srv={discovery_config.domain}",
@@ -54,7 +55,7 @@ def srv_flags(discovery_config: DiscoveryConfig, cluster_token: str) -> tuple[st
 def proxy_flags(
     discovery_url: str = "", *, initial_cluster: str = ""
 ) -> tuple[str, ...]:
-    """Of a v2 proxy, that finds the members under a token, or is told of them."""
+    """Return the flags for a v2 proxy, from a discovery URL or a member list."""
     if discovery_url:
         return ("--proxy=on", f"--discovery={discovery_url}")
     return ("--proxy=on", f"--initial-cluster={initial_cluster}")
@@ -63,7 +64,10 @@ def proxy_flags(
 def _tls_flags(
     discovery_config: DiscoveryConfig, access: StoreAccess, files: Mapping[str, str]
 ) -> tuple[str, ...]:
-    """Without a certificate of its own, a member speaks TLS only when it is told to."""
+    """Return the TLS flags for an https store.
+
+    Without a client certificate, a member uses TLS only if explicitly told to.
+    """
     if not any(url.startswith("https://") for url in discovery_config.endpoints):
         return ()
     contents = {"ca": access.ca, "cert": access.cert, "key": access.key}
@@ -75,7 +79,7 @@ def _tls_flags(
 
 
 def _credential_flags(access: StoreAccess) -> tuple[str, ...]:
-    """etcd logs in only when it has both."""
+    """Return the user and password flags; etcd authenticates only with both."""
     if not access.user:
         return ()
     return (

@@ -1,4 +1,4 @@
-"""Where pretended members meet, for tests only."""
+"""Fake discovery store and DNS resolver for tests."""
 
 from clusters.core.dns import ObservedZone, Zone
 from clusters.core.errors import BackendError, Unavailable
@@ -8,10 +8,10 @@ from clusters.etcd.pretended import call_fake
 
 
 class MemoryRegistry:
-    """The one store of a pretended world: v2, v3 and the public service in one.
+    """Fake store that acts as a v2 store, a v3 store and the public service.
 
-    `service` begins the URLs of its new tokens. A path may be a whole URL or a bare
-    token too.
+    `service` is the URL prefix of new tokens. A path may also be a full URL or a bare
+    token.
     """
 
     def __init__(self, socket_path: str, service: str = "http://pretended") -> None:
@@ -22,7 +22,7 @@ class MemoryRegistry:
         return ObservedStore(**call_fake(self._socket_path, "registry_probe"))
 
     def inspect(self, path: str) -> ObservedToken | None:
-        """None when the store knows nothing of the token."""
+        """Return the token's current state, or None if it does not exist."""
         result = call_fake(self._socket_path, "registry_look", path)
         if result is None:
             return None
@@ -33,26 +33,26 @@ class MemoryRegistry:
         return ObservedToken(size=result["size"], registrations=registrations)
 
     def write_size(self, path: str, size: int) -> None:
-        """Open a token for so many members; another size is never overwritten."""
+        """Set the token's cluster size; never overwrite a different one."""
         call_fake(self._socket_path, "registry_write_size", path, str(size))
 
     def delete_token(self, path: str) -> None:
         call_fake(self._socket_path, "registry_forget", path)
 
     def create_token(self, size: int) -> str:
-        """The URL of a fresh token, as the public service answers."""
+        """Return the URL of a new token, as the public service does."""
         return f"{self._service}{call_fake(self._socket_path, 'registry_new', size)}"
 
 
 class MemoryResolver:
-    """The name servers of a pretended world, asked as the real ones are."""
+    """Fake name servers with the interface of `Resolver`."""
 
     def __init__(self, socket_path: str, name_servers: tuple[str, ...] = ()) -> None:
         self._socket_path = socket_path
         self._name_servers = name_servers
 
     def inspect(self, zone: Zone) -> dict[str, ObservedZone]:
-        """What every server says of a zone; Unavailable when none says anything."""
+        """Return each server's view of the zone; raise Unavailable if all fail."""
         results = {
             server: self._query_server(server, zone)
             for server in self._name_servers or ("own",)
@@ -72,7 +72,7 @@ class MemoryResolver:
 
 
 def parse_zone(zone: Zone, lines: list[str]) -> ObservedZone:
-    """The records of a zone's names, found in lines of a zone file."""
+    """Extract the zone's SRV and A records from zone file lines."""
     records = [line.split() for line in lines]
     names = (zone.server_name, zone.https_name, zone.client_name)
     srv = {name: _parse_srv_records(name, records) for name in names}
@@ -90,7 +90,7 @@ def parse_zone(zone: Zone, lines: list[str]) -> ObservedZone:
 
 
 def _parse_srv_records(name: str, records: list[list[str]]) -> tuple[SrvRecord, ...]:
-    """NAME TTL IN SRV PRIORITY WEIGHT PORT TARGET."""
+    """Parse records of the form NAME TTL IN SRV PRIORITY WEIGHT PORT TARGET."""
     return tuple(
         SrvRecord(
             name=name,

@@ -1,6 +1,6 @@
-"""The client of the public discovery service and of servers with the same API.
+"""Client for the public discovery service and servers with the same API.
 
-The service is no longer maintained and has been down for months. Every answer is
+The service is no longer maintained and has been down for months. Every response is
 therefore checked strictly, and every error suggests a private store.
 """
 
@@ -27,7 +27,7 @@ LIFETIME = timedelta(hours=12)
 
 _OK, _BAD_REQUEST, _SERVER_ERROR = 200, 400, 500
 _TOKEN_PATH = re.compile(r"(/[A-Za-z0-9._~-]+)*/[0-9a-f]{32}")
-# It answers 400 when its own store is away, and says so in these words.
+# The service returns 400 with these messages when its own store is unreachable.
 _STORE_UNAVAILABLE = re.compile(
     r"unable to generate token|health failed", re.IGNORECASE
 )
@@ -40,7 +40,7 @@ _CHECK_ADDRESS_ADVICE = say(
 
 
 class PublicService:
-    """Asks one service for tokens, and what became of them."""
+    """Creates and reads tokens on one discovery service."""
 
     def __init__(self, address: str, timeout: float = 5.0) -> None:
         self._address = address.rstrip("/")
@@ -65,7 +65,7 @@ class PublicService:
         self.close()
 
     def probe(self) -> ObservedStore:
-        """That it is well, by its own check, which reaches into its store."""
+        """Call the service's health check, which also tests its backing store."""
         response = self._http.get(f"{self._address}/health")
         if response.status != _OK or response.is_html:
             raise self._error_for(response)
@@ -74,7 +74,7 @@ class PublicService:
         return ObservedStore(clock_ahead=response.clock_ahead)
 
     def create_token(self, size: int) -> str:
-        """The URL of a fresh token for so many members."""
+        """Return the URL of a new token for `size` members."""
         response = self._http.get(f"{self._address}/new?size={size}")
         if response.status != _OK or response.is_html:
             raise self._error_for(response)
@@ -89,7 +89,7 @@ class PublicService:
         return url
 
     def inspect(self, path: str) -> ObservedToken | None:
-        """A token, by the path of its URL; None when the service does not know it."""
+        """Return the token at this URL path, or None if the service has none."""
         if not self._is_token(path):
             raise ValueError(f"not the path of a token: {path[:80]!r}")
         return read_v2_token(path, self._read)
@@ -104,7 +104,8 @@ class PublicService:
         if node is not None or parse_error_code(response) == KEY_NOT_FOUND:
             return node
         if response.status == _BAD_REQUEST:
-            # Some say so of an unknown token, and also when their store is away.
+            # Some services return 400 both for an unknown token and when their store is
+            # down.
             self.probe()
             return None
         raise self._error_for(response)

@@ -1,4 +1,4 @@
-"""Turn the errors of an etcd used as a v3 discovery store into codes and advice."""
+"""Translation of a v3 discovery store's errors into error codes and advice."""
 
 import re
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from clusters.etcd.keys import RpcCallError
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _ErrorPattern:
-    """`pattern` are those of etcd or of gRPC, the last of them behind its name."""
+    """A known error. `pattern` matches the etcd or gRPC message plus status name."""
 
     pattern: str
     code: str
@@ -74,7 +74,7 @@ _ERROR_PATTERNS = (
 
 
 def translate_rpc_error(error: RpcCallError, url: str) -> BackendError:
-    """The error for it, about a store at this address."""
+    """Return the BackendError for a gRPC error from the store at `url`."""
     message, reason = f"{error.message} {error.code}", _extract_reason(error)
     params: dict[str, Value] = {
         "url": url,
@@ -115,7 +115,7 @@ def _unreachable_error(reason: Text, url: str) -> Unavailable:
 
 
 def _extract_reason(error: RpcCallError) -> Text:
-    """gRPC puts the cause last, behind addresses and inner states."""
+    """Extract the cause, which gRPC puts after addresses and internal states."""
     for pattern, reason in _REASONS:
         if re.search(pattern, f"{error.message} {error.code}", re.IGNORECASE):
             return reason

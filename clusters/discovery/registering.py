@@ -1,4 +1,4 @@
-"""Bootstrap by a registry: members register under a token and wait for one another."""
+"""Token-based bootstrap: members register in a store and wait for each other."""
 
 from collections.abc import Callable
 
@@ -8,9 +8,9 @@ from clusters.discovery import flags
 
 
 class RegistryDiscovery:
-    """v2 discovery, the public service and v3 discovery.
+    """Flags for v2 discovery, the public service and v3 discovery.
 
-    `folder_of` says where a member finds the files that a v3 store's TLS needs.
+    `folder_of` returns the folder in which a member finds the TLS files for a v3 store.
     """
 
     def __init__(

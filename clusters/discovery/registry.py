@@ -1,4 +1,4 @@
-"""The format in which members register, and the JSON of a v2 store that contains it."""
+"""Parsing of member registrations and of the v2 store JSON that holds them."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
@@ -8,7 +8,7 @@ from clusters.core.meeting import ObservedToken, Registration
 from clusters.core.text import quote, say
 from clusters.etcd.http import PlainResponse
 
-# etcd's own numbers for what its v2 store refuses.
+# Error codes of etcd's v2 store.
 KEY_NOT_FOUND = 100
 ALREADY_EXISTS = 105
 
@@ -21,8 +21,10 @@ Node = dict[str, Any]
 
 
 def read_registration(member_id: str, value: str) -> Registration:
-    """`NAME=URL[,NAME=URL]`, as a member writes it. In a v2 store whatever else stands
-    there counts as a registration too: etcd counts the keys, and fails at their values.
+    """Parse `NAME=URL[,NAME=URL]`, the value that a member registers.
+
+    In a v2 store any other value also counts as a registration: etcd counts the keys
+    and then fails on their values.
     """
     pairs = [pair.partition("=") for pair in _printable(value).split(",")]
     return Registration(
@@ -35,9 +37,9 @@ def read_registration(member_id: str, value: str) -> Registration:
 def read_v2_token(
     path: str, read: Callable[[str], Node | None]
 ) -> ObservedToken | None:
-    """A token by what is read at its path; None when it has no size and no member.
+    """Read the token at `path`; return None if it has no size and no members.
 
-    The folder of the size is hidden in a listing, so it takes a second question.
+    Listings hide the directory of the size key, so the size takes a second request.
     """
     folder, size = read(path) or {}, read(f"{path}{SIZE_KEY}")
     value = None if size is None else str(size.get("value", ""))
@@ -49,7 +51,7 @@ def read_v2_token(
 
 
 def size_mismatch_error(found: str, size: int) -> BackendError:
-    """A token that was to be opened has been, for another number of members."""
+    """Return the error for a token that already exists with a different size."""
     return BackendError(
         say(
             "The token already has another cluster size: {found} instead of {size}.",
@@ -64,7 +66,7 @@ def size_mismatch_error(found: str, size: int) -> BackendError:
 
 
 def parse_node(response: PlainResponse) -> Node | None:
-    """What a v2 store tells of a key."""
+    """Return the node in a v2 store response, or None if there is none."""
     node = response.json().get("node") if response.status in _SUCCESS_STATUSES else None
     return node if isinstance(node, dict) else None
 
@@ -75,7 +77,7 @@ def parse_error_code(response: PlainResponse) -> int | None:
 
 
 def _parse_registrations(nodes: Iterable[Any]) -> Iterable[Registration]:
-    """In the order in which members came."""
+    """Yield the registrations in the order in which they were created."""
     found = [node for node in nodes if isinstance(node, Mapping)]
     for node in sorted(found, key=lambda node: _int_or_zero(node.get("createdIndex"))):
         if not node.get("dir"):

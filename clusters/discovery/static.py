@@ -1,10 +1,10 @@
-"""Static bootstrap: every member is told of every other."""
+"""Static bootstrap: every member is given the full member list."""
 
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 
 
 class StaticDiscovery:
-    """No service and no ticket."""
+    """Flags for static bootstrap, which needs no service or discovery config."""
 
     def flags(self, spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
         peers = ",".join(f"{m.name}={spec.peer_url(m)}" for m in spec.voters)

@@ -1,4 +1,4 @@
-"""A private discovery store: an etcd that still serves the v2 keys."""
+"""Client for a private discovery store: an etcd that serves the v2 keys API."""
 
 import re
 from typing import Any, Self
@@ -32,9 +32,9 @@ _CHECK_STORE_ADVICE = say("Check that the store is running, and its address.")
 
 
 class V2Store:
-    """Reads and writes tokens of one store.
+    """Reads and writes the tokens of one v2 store.
 
-    The path of a token is that of its URL, such as /v2/keys/_etcd/registry/TOKEN.
+    A token's path is the path of its URL, such as /v2/keys/_etcd/registry/TOKEN.
     """
 
     def __init__(self, base_url: str, timeout: float = 5.0) -> None:
@@ -58,7 +58,7 @@ class V2Store:
         self.close()
 
     def probe(self) -> ObservedStore:
-        """Its version, and that it can be a store of v2 discovery at all."""
+        """Check that the server supports v2 discovery, and return its version."""
         response = self._http.get(f"{self._url}/version")
         version = response.json().get("etcdserver")
         if response.status != _OK or not isinstance(version, str):
@@ -70,11 +70,11 @@ class V2Store:
         return ObservedStore(version=version, clock_ahead=response.clock_ahead)
 
     def inspect(self, path: str) -> ObservedToken | None:
-        """A token as it is now; None when it has neither a size nor a member."""
+        """Return the token's current state, or None if it has no size or members."""
         return read_v2_token(_validate_path(path), self._read)
 
     def write_size(self, path: str, size: int) -> None:
-        """Open a token for so many members; another size is never overwritten."""
+        """Set the token's cluster size; never overwrite a different one."""
         url = f"{self._url}{_size_path(path)}?prevExist=false"
         response = self._http.put(url, {"value": str(size)})
         if response.status == _CREATED and parse_node(response) is not None:
@@ -87,11 +87,11 @@ class V2Store:
         raise size_mismatch_error(str((found or {}).get("value", "")), size)
 
     def delete_token(self, path: str) -> None:
-        """Remove a token and whoever registered under it; fine when it is gone."""
+        """Delete a token and its registrations, if it exists."""
         self._delete(f"{_validate_path(path)}?dir=true&recursive=true")
 
     def remove_registration(self, path: str, member_id: str) -> None:
-        """Free the place of one member; fine when it is gone."""
+        """Delete one member's registration, if it exists, to free its slot."""
         if not _MEMBER_ID.fullmatch(member_id):
             raise ValueError(f"not a member ID: {member_id[:40]!r}")
         self._delete(f"{_validate_path(path)}/{member_id}")
@@ -102,7 +102,7 @@ class V2Store:
             raise self._error_for(response)
 
     def _read(self, path: str) -> dict[str, Any] | None:
-        """A node of the store; None when there is none."""
+        """Return the node at `path`, or None if it does not exist."""
         response = self._http.get(f"{self._url}{path}")
         node = parse_node(response)
         if node is None and parse_error_code(response) != KEY_NOT_FOUND:
@@ -120,7 +120,7 @@ class V2Store:
         return self._not_a_store_error(response)
 
     def _store_error(self, response: PlainResponse, message: str) -> BackendError:
-        """A store that cannot do it now says so in its own form, with a 5xx."""
+        """Convert an etcd error message; a 5xx means temporarily unavailable."""
         quoted = quote(message, MAX_QUOTE_LENGTH)
         if response.status >= _SERVER_ERROR:
             return self._unreachable_error(quoted)

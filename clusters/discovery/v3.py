@@ -1,4 +1,4 @@
-"""A store of v3 discovery: any etcd, whose keys members register under."""
+"""Client for a v3 discovery store: any etcd, in whose keys members register."""
 
 import re
 from collections.abc import Iterable
@@ -21,12 +21,12 @@ from clusters.etcd.keys import KeyClient, ResultT, RpcCall, RpcCallError
 
 _TOKEN = re.compile(r"[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,254}")
 _MEMBER_ID = re.compile(r"[0-9a-f]{1,16}")
-# At most this many registrations are read; no cluster has a tenth of them.
+# Limit on registrations read; more than ten times the size of any cluster.
 _MAX_MEMBERS = 500
 
 
 class V3Store:
-    """Reads and writes tokens of one store, through whichever endpoint answers."""
+    """Reads and writes the tokens of one v3 store through any working endpoint."""
 
     def __init__(
         self,
@@ -50,9 +50,9 @@ class V3Store:
         self.close()
 
     def probe(self) -> ObservedStore:
-        """Its version, and that a token may be read and written here.
+        """Check read and write permission, and return the store's version.
 
-        Some releases tell their version to administrators only; it is not needed.
+        The version is optional because some releases report it only to administrators.
         """
         self._call(self._check_permission)
         try:
@@ -64,23 +64,23 @@ class V3Store:
         return ObservedStore(version=str(quote(version, 40)))
 
     def inspect(self, token: str) -> ObservedToken | None:
-        """A token as it is now; None when it has neither a size nor a member."""
+        """Return the token's current state, or None if it has no size or members."""
         return self._call(lambda client: self._read(client, _prefix(token)))
 
     def write_size(self, token: str, size: int) -> None:
-        """Open a token for so many members; another size is never overwritten."""
+        """Set the token's cluster size; never overwrite a different one."""
         key = f"{_prefix(token)}{SIZE_KEY}"
         found = self._call(lambda client: self._create(client, key, str(size)))
         if found != str(size):
             raise size_mismatch_error(found, size)
 
     def delete_token(self, token: str) -> None:
-        """Remove a token and whoever registered under it; fine when it is gone."""
+        """Delete a token and its registrations, if it exists."""
         prefix = f"{_prefix(token)}/"
         self._call(lambda client: self._delete(client, prefix, _range_end(prefix)))
 
     def remove_registration(self, token: str, member_id: str) -> None:
-        """Free the place of one member; fine when it is gone."""
+        """Delete one member's registration, if it exists, to free its slot."""
         if not _MEMBER_ID.fullmatch(member_id):
             raise ValueError(f"not a member ID: {member_id[:40]!r}")
         key = f"{_prefix(token)}/members/{member_id}"
@@ -119,7 +119,7 @@ class V3Store:
         self._commit(client, etcdrpc.TxnRequest(compare=[never], success=[write]))
 
     def _read(self, client: Any, prefix: str) -> ObservedToken | None:
-        """The size and the members in one answer, so that they belong together."""
+        """Read the size and the members in one transaction, for consistency."""
         from clusters.etcd.compat import etcdrpc
 
         members = f"{prefix}/members/"
@@ -143,7 +143,7 @@ class V3Store:
         return ObservedToken(size=size, registrations=registrations)
 
     def _create(self, client: Any, key: str, value: str) -> str:
-        """What the key holds afterwards: this value, or what was there before."""
+        """Create the key if it is absent, and return the value it then holds."""
         from clusters.etcd.compat import etcdrpc
 
         is_absent = etcdrpc.Compare(
@@ -180,7 +180,7 @@ class V3Store:
 
 
 def _parse_endpoints(endpoints: tuple[str, ...]) -> tuple[Address, ...]:
-    """Checked here too: nothing is dialled that was not read in its plain form."""
+    """Parse the endpoints again here, so that only validated URLs are contacted."""
     found = []
     for url in endpoints or ("",):
         address = parse_url(url)
@@ -211,12 +211,12 @@ def _prefix(token: str) -> str:
 
 
 def _range_end(prefix: str) -> bytes:
-    """The first key behind all that begin so: the last byte of ours is a slash."""
+    """Return the first key after all keys with this prefix, which ends in "/"."""
     return prefix[:-1].encode() + bytes([ord(prefix[-1]) + 1])
 
 
 def _parse_registrations(found: Iterable[Any], prefix: str) -> tuple[Registration, ...]:
-    """Members pass over what has no equals sign, so a note takes nobody's place."""
+    """Parse the registrations, skipping values without "=" as etcd members do."""
     return tuple(
         read_registration(
             pair.key.decode(errors="replace").removeprefix(prefix),

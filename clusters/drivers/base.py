@@ -27,10 +27,10 @@ from clusters.etcd.wal import Position
 ProgressCallback = Callable[[Mapping[str, int | str]], None]
 StopCheck = Callable[[], bool]
 
-# For a member to end in good order; then it is killed.
+# Grace period for a member to shut down before it is killed.
 STOP_SECONDS = 15
 
-# Below the data folder: what etcd writes first of all, and never starts without.
+# Relative to the data directory. etcd writes it first and never runs without it.
 WAL_DIR = "member/wal"
 
 
@@ -38,13 +38,13 @@ WAL_DIR = "member/wal"
 class LaunchSpec:
     """Everything needed to create one member on a host.
 
-    `labels` carry whose it is and the hash of all the rest; `flags` follow the
-    command; `client_port` and, where `publish_peer`, `peer_port` are published on
-    `bind_address`. `address` is a fixed one on a network that has a subnet of its own;
-    `hostname` and `aliases`, where empty, are the member's name; `name_servers` are
-    asked for names that no container of the network has. `own_labels` are those of a
-    user; they and the limits `memory` and `cpus` are there only if somebody set them.
-    Processes have the address, the names and the name servers of their machine.
+    `labels` hold the owner and a hash of the other fields. `flags` follow the command.
+    `client_port` and, if `publish_peer` is set, `peer_port` are published on
+    `bind_address`. `address` is a fixed address on a network with its own subnet.
+    `hostname` and `aliases` default to the member's name. `name_servers` resolve names
+    that no container on the network has. `own_labels` are user-defined; they and the
+    `memory` and `cpus` limits are empty unless a user set them. Processes use the
+    address, names and name servers of their machine.
     """
 
     name: str
@@ -70,11 +70,11 @@ class LaunchSpec:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ServiceSpec:
-    """A container that is no member but helps members to meet: a DNS server.
+    """A helper container for discovery that is not a member: a DNS server.
 
-    `command` follows the entry point of the image; `files` (by their absolute paths
-    inside) are there whenever it runs, readable by any user; `published_udp` is the
-    port inside that is published on 127.0.0.1, at a port that the engine chooses.
+    `command` follows the image's entry point. `files`, keyed by absolute path in the
+    container, are world-readable and present whenever it runs. `published_udp` is the
+    container port to publish on 127.0.0.1, at a port that Docker chooses.
     """
 
     name: str
@@ -109,10 +109,10 @@ class VolumeRestoreSpec:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RestoredState:
-    """What a member told that was started on a snapshot, and wrote something too.
+    """The state of a member that was started on a snapshot and accepted a write.
 
-    `hash_kv` and `compact_revision` are those at the revision that was asked for.
-    `authentication`: it wanted a login.
+    `hash_kv` and `compact_revision` are taken at the requested revision.
+    `authentication` is true if the member required credentials.
     """
 
     revision: int
@@ -124,10 +124,10 @@ class RestoredState:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OfflineSnapshotSpec:
-    """The data of one member that is to be read though its cluster has no quorum.
+    """A request to read one member's data while its cluster has no quorum.
 
-    A copy of `volume` is made with these `labels`, and a member of the same `version`
-    or `image` is started on it, alone.
+    `volume` is copied to a volume with these `labels`, and a standalone member of the
+    same `version` or `image` is started on the copy.
     """
 
     volume: str
@@ -138,9 +138,9 @@ class OfflineSnapshotSpec:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OfflineDatabase:
-    """The member's database with its whole WAL applied, as a local file.
+    """A member's database with its entire WAL applied, as a local file.
 
-    `contents` describes the content where the file is not in etcd's format (fake hosts).
+    `state` describes the content if the file is not in etcd's format (fake hosts).
     """
 
     database: Path
@@ -151,11 +151,11 @@ class HostDriver(Protocol):
     """The state of a host and of its ports."""
 
     def facts(self) -> HostFacts:
-        """Whether the host can be used; never raises."""
+        """Report whether the host is usable and what it provides; never raises."""
         ...
 
     def busy_ports(self, address: str, ports: Iterable[int]) -> Mapping[int, str]:
-        """Those of the ports that cannot be bound, each with who has it if known."""
+        """Map each of the ports that cannot be bound to its owner, if known."""
         ...
 
 
@@ -167,11 +167,11 @@ class ReleaseDriver(Protocol):
     def pull_image(
         self, reference: str, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        """Fetch an image. Ends early, without error, when `stop()` is true."""
+        """Pull an image. Return early, without an error, once `stop()` is true."""
         ...
 
     def etcdutl_versions(self) -> tuple[str, ...]:
-        """The versions of etcdutl that the host can run without a download."""
+        """Return the etcdutl versions that the host can run without a download."""
         ...
 
 
@@ -181,7 +181,7 @@ class VolumeDriver(Protocol):
     def find_volume(self, name: str) -> ObservedVolume | None: ...
 
     def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
-        """Every volume that it made there."""
+        """Return all volumes that this panel installation created on the host."""
         ...
 
     def create_volume(self, name: str, labels: Mapping[str, str]) -> None: ...
@@ -189,11 +189,11 @@ class VolumeDriver(Protocol):
     def remove_volume(self, name: str) -> None: ...
 
     def free_bytes(self, volume: str) -> int | None:
-        """Free space on the disk of a volume; None if the panel cannot see it."""
+        """Return the free space on a volume's disk; None if the panel cannot see it."""
         ...
 
     def data_dir(self, volume: str) -> str:
-        """The path of the data as the member sees it."""
+        """Return the data directory's path as the member sees it."""
         ...
 
 
@@ -203,7 +203,7 @@ class InstanceDriver(Protocol):
     def find_instance(self, name: str) -> ObservedInstance | None: ...
 
     def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
-        """Every instance that this installation of the panel made on the host."""
+        """Return all instances that this panel installation created on the host."""
         ...
 
     def create_instance(self, launch: LaunchSpec) -> None: ...
@@ -211,30 +211,32 @@ class InstanceDriver(Protocol):
     def start_instance(self, instance_id: str) -> None: ...
 
     def stop_instance(self, instance_id: str) -> None:
-        """End a member in good order: a leader hands its office over before. Nothing
-        starts it again but `start_instance`."""
+        """Stop a member gracefully; a leader first transfers its leadership.
+
+        Only `start_instance` starts it again.
+        """
         ...
 
     def remove_instance(self, instance_id: str) -> None: ...
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
-        """The settings that a member was created with; it need not run."""
+        """Return the settings that a member was created with; it may be stopped."""
         ...
 
     def holds_data(self, instance_id: str) -> bool:
-        """Whether a member's etcd has written its data before; it need not run."""
+        """Return whether etcd has ever written the member's data; it may be stopped."""
         ...
 
     def files_dir(self, name: str) -> str:
-        """Where an instance finds the files that were put for it."""
+        """Return the folder in which an instance sees the files from `put_files`."""
         ...
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        """Give a member files (by bare names) that it alone may read, such as keys."""
+        """Write files that only the member can read, such as keys, by bare name."""
         ...
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
-        """The last lines a member wrote; empty when there are none."""
+        """Return the last lines of a member's log, if there are any."""
         ...
 
 
@@ -244,19 +246,21 @@ class RestoreDriver(Protocol):
     def restore_volume(
         self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        """Make a volume with what a snapshot holds. One that a worker has left half
-        made is made anew."""
+        """Create a volume from a snapshot, replacing a partially restored one."""
         ...
 
     def try_snapshot(
         self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
     ) -> RestoredState:
-        """Restore a snapshot into a place that goes again, start a member there whom
-        nobody else can reach, and ask it what it holds."""
+        """Verify a snapshot by a test restore.
+
+        Restores it to a temporary location, starts an isolated member on it, and
+        returns that member's state.
+        """
         ...
 
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
-        """The last WAL entry in an existing volume; None if it has no WAL."""
+        """Return the last WAL entry in an existing volume; None if it has no WAL."""
         ...
 
     def rescued(
@@ -283,43 +287,46 @@ class NetworkDriver(Protocol):
     def find_network(self, name: str) -> ObservedObject | None: ...
 
     def find_networks(self, installation: str) -> tuple[ObservedObject, ...]:
-        """Every network that it made there."""
+        """Return all networks that this panel installation created on the host."""
         ...
 
     def create_network(
         self, name: str, labels: Mapping[str, str], subnet: str = ""
     ) -> None:
-        """With a subnet (10.1.2.0/24), members may have fixed addresses on it."""
+        """Create a network; a subnet (10.1.2.0/24) allows fixed member addresses."""
         ...
 
     def remove_network(self, network_id: str) -> None: ...
 
     def subnets(self) -> tuple[str, ...]:
-        """The IPv4 subnets of all networks of the host, so that another is chosen."""
+        """Return the IPv4 subnets of all the host's networks, to avoid overlaps."""
         ...
 
     def network_subnet(self, name: str) -> str:
-        """The IPv4 subnet of a network; empty when it is not there or has none."""
+        """Return a network's IPv4 subnet, or "" if it is missing or has none."""
         ...
 
     def names_on_network(self, network: str) -> Mapping[str, str]:
-        """Names and aliases taken on a network, each with the container that has it."""
+        """Map each name and alias in use on a network to its container."""
         ...
 
     def address_of(self, network: str, name: str) -> str:
-        """The IPv4 address of whatever runs under a name or alias on the network."""
+        """Return the IPv4 address that a name or alias has on the network."""
         ...
 
     def connect_instance(
         self, network: str, instance_id: str, aliases: tuple[str, ...]
     ) -> None:
-        """Let an instance be reached on one more network; done already is done."""
+        """Connect an instance to an additional network; idempotent."""
         ...
 
     def disconnect_instance(self, network: str, instance_id: str) -> None: ...
 
     def is_inside(self, network: str) -> bool | None:
-        """Whether the panel's own container is on the network; None: not in one."""
+        """Return whether the panel's container is on the network.
+
+        Returns None if the panel does not run in a container.
+        """
         ...
 
     def join_network(self, network: str) -> None: ...
@@ -327,7 +334,7 @@ class NetworkDriver(Protocol):
     def leave_network(self, network: str) -> None: ...
 
     def endpoint(self, name: str, published: str) -> str:
-        """HOST:PORT at which the panel reaches a member's client port."""
+        """Return the HOST:PORT at which the panel reaches a member's client port."""
         ...
 
 
@@ -336,16 +343,21 @@ class ServiceDriver(Protocol):
     """DNS server containers, on hosts with the `containers` capability."""
 
     def create_service(self, service: ServiceSpec) -> None:
-        """Make the container; its files are put whenever it is started."""
+        """Create the container; its files are written each time it is started."""
         ...
 
     def start_service(self, instance_id: str, files: Mapping[str, str]) -> None:
-        """Put the files, then start it: so what runs has them, after any crash."""
+        """Write the files, then start the container.
+
+        In this order a running service always has its files, even after a crash.
+        """
         ...
 
     def published_udp(self, name: str, port: int) -> str:
-        """HOST:PORT at which the panel reaches a running service; empty when it does
-        not run, or is out of reach."""
+        """Return the HOST:PORT at which the panel reaches a running service.
+
+        Returns "" if the service is not running or is unreachable.
+        """
         ...
 
 
@@ -354,7 +366,7 @@ class RestartDriver(Protocol):
     """Restart policies, on hosts with the `restarts_members` capability."""
 
     def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
-        """Let the host restart the member by itself from now on, or no more."""
+        """Enable or disable automatic restarts of the member by the host."""
         ...
 
 

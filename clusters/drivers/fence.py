@@ -1,8 +1,8 @@
-"""A last check of the lease right before a change takes effect.
+"""Fencing: a final lease check just before a change takes effect.
 
-Some changes take several calls, of which only the last one is visible. A worker may be
-frozen between them for longer than its lease. The engine supplies the check, and the
-driver calls it before the last call. A Docker engine offers no such point.
+Some changes take several calls, of which only the last is visible. A worker may be
+frozen between them for longer than its lease. The panel's engine supplies the check,
+and the driver runs it before the last call. The Docker API has no such point.
 """
 
 from collections.abc import Callable, Iterator
@@ -14,7 +14,7 @@ _guard: ContextVar[Callable[[], None] | None] = ContextVar("guard", default=None
 
 @contextmanager
 def fenced(guard: Callable[[], None]) -> Iterator[None]:
-    """What is changed inside, in this thread, asks `guard`; it raises to stop."""
+    """Run `guard` before this thread's changes in the block; it raises to abort."""
     token = _guard.set(guard)
     try:
         yield

@@ -1,4 +1,4 @@
-"""Members of a pretended world, for tests only."""
+"""Fake driver for tests, backed by a fake host behind a Unix socket."""
 
 import time
 from collections.abc import Iterable, Iterator, Mapping
@@ -35,7 +35,7 @@ _POLL_SECONDS = 0.05
 
 
 class MemoryDriver:
-    """An engine that is only pretended, at the other end of a socket."""
+    """A driver that forwards each call over a socket to the fake host."""
 
     def __init__(self, socket_path: str, *, stall_seconds: float = 30.0) -> None:
         self._socket_path = socket_path

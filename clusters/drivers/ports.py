@@ -1,4 +1,4 @@
-"""Which ports of this machine are taken, tried the way etcd would bind them."""
+"""Detection of local ports in use, by binding them as etcd would."""
 
 import errno
 import socket
@@ -12,7 +12,7 @@ from clusters.core.text import say
 
 
 def taken_ports(address: str, ports: Iterable[int]) -> Mapping[int, str]:
-    """Those that cannot be bound, each with its owner where the system tells."""
+    """Map each port that cannot be bound to its owner, or to "" if unknown."""
     taken = [port for port in dict.fromkeys(ports) if not _can_bind(address, port)]
     if not taken:
         return {}
@@ -20,7 +20,7 @@ def taken_ports(address: str, ports: Iterable[int]) -> Mapping[int, str]:
 
 
 def free_port() -> int:
-    """One of 127.0.0.1 that nobody has, for something that ends in a moment."""
+    """Return a currently free port on 127.0.0.1, for a short-lived process."""
     with socket.create_server((LOOPBACK, 0)) as sock:
         port: int = sock.getsockname()[1]
         return port
@@ -29,7 +29,7 @@ def free_port() -> int:
 def _can_bind(address: str, port: int) -> bool:
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with socket.socket(family, socket.SOCK_STREAM) as sock:
-        # As Go does: a port whose last connections only linger is free.
+        # As in Go, a port with only TIME_WAIT connections counts as free.
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             sock.bind((address, port))
@@ -45,7 +45,7 @@ def _can_bind(address: str, port: int) -> bool:
 
 
 def _find_owners(ports: frozenset[int]) -> dict[int, str]:
-    """Whom the system names for each local port; macOS tells only root."""
+    """Map each local port to the process using it; macOS reports this only to root."""
     try:
         connections = psutil.net_connections("tcp")
     except psutil.Error:
@@ -55,7 +55,7 @@ def _find_owners(ports: frozenset[int]) -> dict[int, str]:
         port = connection.laddr.port if connection.laddr else 0
         if port not in ports or connection.pid is None:
             continue
-        # The one that listens is the one to name, before its clients.
+        # Prefer the listening process to its clients.
         if connection.status == psutil.CONN_LISTEN or port not in holders:
             holders[port] = connection.pid
     return {port: _describe_process(pid) for port, pid in holders.items()}

@@ -1,4 +1,4 @@
-"""What all drivers know of etcd's tool that restores snapshots."""
+"""etcd flags and errors for snapshot restores, shared by all drivers."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,15 +13,15 @@ from clusters.etcd.logins import CREDENTIALS_REJECTED
 from clusters.etcd.wal import DamagedLogError
 
 ETCDUTL_NAME = "etcdutl"
-# The member of a trial: alone, and reached by nobody.
+# Flags for a verification member: a single-member cluster that no peer contacts.
 STANDALONE_FLAGS = (
     "--name=trial",
     "--initial-cluster=trial=http://127.0.0.1:2380",
     "--initial-advertise-peer-urls=http://127.0.0.1:2380",
 )
-# Without a quota: a database that is nearly full must take one more write.
+# No quota, because a nearly full database must accept one more write.
 NO_QUOTA = "--quota-backend-bytes=-1"
-# A member of a cluster that has lost its majority forgets the others.
+# Makes a member whose cluster has lost quorum drop all other members.
 FORCE_NEW_CLUSTER = "--force-new-cluster"
 # A single member elects itself; the default timeout would add a second of downtime.
 FAST_ELECTION = ("--heartbeat-interval=10", "--election-timeout=100")
@@ -32,7 +32,7 @@ _ERROR = re.compile(r"^(?:Error: ?|(?=panic: ))(.+)$", re.MULTILINE)
 
 
 def restore_failed_error(lines: Iterable[str]) -> BackendError:
-    """The tool ended with an error; only without one is anything restored."""
+    """Return the error for a failed etcdutl run, from its output."""
     output = [line.strip() for line in lines if line.strip()]
     errors = _ERROR.findall("\n".join(output))
     reason = (errors or output or ["-"])[-1]
@@ -51,7 +51,7 @@ def restore_stopped_error() -> Unavailable:
 
 @contextmanager
 def explain_snapshot_credentials() -> Iterator[None]:
-    """Say of a member on a snapshot why it may refuse a login that is right today."""
+    """Explain rejected credentials: a snapshot has the passwords of its own time."""
     try:
         yield
     except BackendError as error:
@@ -71,7 +71,10 @@ def explain_snapshot_credentials() -> Iterator[None]:
 
 
 def verification_failed_error() -> BackendError:
-    """Half-restored data looks whole to some releases, but takes no write."""
+    """Return the error for a restored member that does not start or write.
+
+    Some releases start on partly restored data but accept no writes.
+    """
     return BackendError(
         say("A test member started from the snapshot does not work."),
         code="snapshot_useless",
@@ -94,7 +97,7 @@ def wal_errors() -> Iterator[None]:
 
 
 def copy_start_error(log: Sequence[str]) -> BackendError:
-    """Tell damaged data from a failure of the host, such as a full disk."""
+    """Return an error that separates damaged data from host faults (a full disk)."""
     panics = [line for line in log if line.startswith("panic: ")]
     reason = quote(read_line((panics or log or ["-"])[-1]).message, 300)
     cause = explain_log(log)

@@ -1,4 +1,4 @@
-"""What the panel does to a cluster by itself, as long as nobody has paused it."""
+"""Automatic operations: replace lost members, free space, remove old data."""
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
@@ -29,7 +29,7 @@ def start_automatic_operation(
     *lines: LogLine,
     **fields: Any,
 ) -> bool:
-    """Start an operation of the panel's own; False when somebody else was faster."""
+    """Start an operation; return False if repair is paused or another is active."""
     try:
         with transaction.atomic():
             if _is_repair_paused(cluster):
@@ -38,14 +38,14 @@ def start_automatic_operation(
                 cluster, kind, request, actor_name="etcdpanel", via=Via.PANEL, **fields
             )
             Event.first(operation, *lines)
-    except IntegrityError:  # somebody changes the cluster just now
+    except IntegrityError:  # another operation is active
         _cancel_automatic_snapshot(cluster)
         return False
     return True
 
 
 def _cancel_automatic_snapshot(cluster: Cluster) -> None:
-    """What the panel wants to mend does not wait for a copy that it can take later."""
+    """Cancel an automatic snapshot or verification so that a repair can run."""
     running = Operation.objects.filter(
         cluster=cluster,
         kind__in=READ_ONLY_KINDS,
@@ -59,9 +59,9 @@ def _cancel_automatic_snapshot(cluster: Cluster) -> None:
 
 
 def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
-    """Replace a member that was lost for as long as the cluster says, if it says so.
+    """Replace a member that has been lost for `replace_after` minutes, if set.
 
-    Never one that is only silent, and nobody while the others have no quorum.
+    Never replaces a merely unresponsive member, or any while the rest lack a quorum.
     """
     if cluster.replace_after is None or not has_formed(cluster):
         return False
@@ -92,9 +92,9 @@ def replace_lost_member(cluster: Cluster, spec: ClusterSpec) -> bool:
 
 
 def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
-    """Make room in the database every so many days, if the cluster says so and is well.
+    """Free database space every `free_space_days`, if set and all members serve.
 
-    Somebody who did it by hand has done it for now.
+    A manual run restarts the interval.
     """
     days = cluster.free_space_days
     if days is None or cluster.created_at > timezone.now() - timedelta(days=days):
@@ -126,8 +126,10 @@ def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
 
 
 def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
-    """Remove what members have left, once it was kept for its days. A host that is away
-    is asked when it is back."""
+    """Remove old member volumes after their retention period.
+
+    Unreachable hosts are handled once they are back.
+    """
     now = timezone.now()
     due = [
         data
@@ -155,12 +157,12 @@ def _is_host_usable(host: str) -> bool:
 def _started_recently(
     cluster: Cluster, kind: OperationKind, cooldown: timedelta
 ) -> bool:
-    """One that did not help, or failed, is not repeated immediately."""
+    """Return whether such an operation began within the cooldown period."""
     earlier = Operation.objects.filter(cluster=cluster, kind=kind)
     return earlier.filter(created_at__gt=Now() - cooldown).exists()
 
 
 def _is_repair_paused(cluster: Cluster) -> bool:
-    """Whether automatic repair was paused since the observation began."""
+    """Return whether automatic repair was paused since the observation began."""
     rows = Cluster.objects.select_for_update().filter(pk=cluster.pk)
     return any(row.hands_off for row in rows)

@@ -1,4 +1,7 @@
-"""The ID of a cluster: stored when first reported, or accepted by a user."""
+"""Check member reports against the cluster ID, to detect foreign processes.
+
+The ID is stored when it is first reported, or when a user accepts it.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -19,7 +22,7 @@ from clusters.models.operation import ACTIVE_STATES
 
 
 def get_expected_cluster_id(cluster: Cluster, spec: ClusterSpec) -> int:
-    """The stored ID; for clusters older than this record, the predicted one."""
+    """Return the stored ID, or the predicted one if none is stored."""
     return int(cluster.etcd_id, 16) if cluster.etcd_id else spec.predicted_cluster_id()
 
 
@@ -29,7 +32,7 @@ def verify_reports(
     observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> CheckedReports:
-    """The reports of the members, without the answers of strangers at their ports."""
+    """Return the members' reports without answers from foreign processes."""
     own_ids = {get_expected_cluster_id(cluster, spec)} - {0}
     occupied = _find_occupied_ports(spec, observed, reports)
     if occupied and not _has_active_operation(cluster):
@@ -49,7 +52,7 @@ def verify_reports(
 def is_member_serving(
     spec: ClusterSpec, member: MemberSpec, report: MemberReport
 ) -> bool:
-    """Whether it is this cluster's member that answers reads there."""
+    """Return whether reads on the member's port are served by that member."""
     if not report.serves:
         return False
     cluster = Cluster.objects.filter(name=spec.name).first()
@@ -65,7 +68,7 @@ def is_member_serving(
 def exclude_foreign_reports(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Mapping[str, MemberReport]:
-    """The reports; whoever is of another cluster counts as silent."""
+    """Return the reports, marking members of other clusters as unresponsive."""
     cluster = Cluster.objects.filter(name=spec.name).first()
     own_ids = (
         {get_expected_cluster_id(cluster, spec), get_unexpected_cluster_id(cluster)}
@@ -77,7 +80,7 @@ def exclude_foreign_reports(
 
 
 def get_unexpected_cluster_id(cluster: Cluster) -> int:
-    """With which other ID all members answered at the last look; 0: with none."""
+    """Return the different ID that all members last reported, or 0."""
     observation = Observation.objects.filter(cluster=cluster).first()
     return int(observation.facts.get("found_id") or "0", 16) if observation else 0
 
@@ -85,10 +88,10 @@ def get_unexpected_cluster_id(cluster: Cluster) -> int:
 def _find_occupied_ports(
     spec: ClusterSpec, observed: ObservedCluster, reports: Mapping[str, MemberReport]
 ) -> dict[str, MemberReport]:
-    """Stopped members whose ports still accept connections.
+    """Return reports for stopped members whose ports still accept connections.
 
-    Members that are reached by name have no address once they stopped, and looking for
-    one can take as long as a timeout.
+    Members that are reached by name have no address once stopped, and resolving one can
+    take as long as a timeout.
     """
     return {
         member.name: replace(report, port_holder=PortHolder.SILENT)
@@ -105,15 +108,17 @@ def _find_occupied_ports(
 
 
 def _has_active_operation(cluster: Cluster) -> bool:
-    """It may have been started since its host was asked."""
+    """Return whether an operation may have started members since the host check."""
     return Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).exists()
 
 
 def _find_continuously_running(
     cluster: Cluster, spec: ClusterSpec, observed: ObservedCluster
 ) -> frozenset[str]:
-    """Members that have run since the last observation, so the answers are theirs: a
-    member whose port is taken exits at once."""
+    """Return the members that have kept running since the last observation.
+
+    Their answers are their own, because a member whose port is taken exits at once.
+    """
     observations = Observation.objects.filter(member__cluster=cluster)
     before = dict(observations.values_list("member__name", "facts__started_at"))
     return frozenset(

@@ -1,4 +1,4 @@
-"""Run the checks of a planned cluster and store the findings, line by line."""
+"""Run the preflight checks of a planned cluster and store each finding."""
 
 import uuid
 from collections.abc import Iterator
@@ -51,7 +51,7 @@ def _serialize_finding(check: Check, finding: Finding) -> dict[str, object]:
 
 
 def _subnet_may_move(check: Check) -> bool:
-    """Nobody but the panel itself wrote this subnet down yet."""
+    """Return whether the subnet was proposed by the panel, not set by a user."""
     discovery_config = ClusterSpec.from_json(check.spec).ticket
     return discovery_config.dns == DnsKind.MANAGED and is_auto_subnet(
         discovery_config.subnet

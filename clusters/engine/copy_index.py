@@ -1,6 +1,7 @@
-"""Keep the index of a place's copies current: which exist, whose they are, their pins.
+"""Index of the snapshot copies at a destination, with their owners and pins.
 
-Several panels may share a place. Each copy's manifest names the panel that wrote it.
+Several panels may share a destination. Each copy's manifest names the panel that wrote
+it.
 """
 
 from datetime import timedelta
@@ -16,13 +17,13 @@ _CLOCK_SKEW = timedelta(minutes=15)
 
 
 def unwritten_pins(destination: Place) -> QuerySet[PlaceCopy]:
-    """Copies whose snapshot was pinned or unpinned after their manifest was written."""
+    """Return the copies whose manifest does not have the current pin yet."""
     copies = destination.copies.filter(snapshot__deleted_at=None, pinned__isnull=False)
     return copies.exclude(pinned=F("snapshot__pinned"))
 
 
 class CopyIndex:
-    """The PlaceCopy rows of one place."""
+    """The PlaceCopy rows of one destination."""
 
     def __init__(
         self, destination: Place, files: SnapshotDestination, interrupter: Interrupter
@@ -32,7 +33,7 @@ class CopyIndex:
         self._interrupter = interrupter
 
     def refresh(self) -> None:
-        """List the place, and read the manifests that are new or have changed."""
+        """List the destination and read new or changed manifests."""
         remote = self._files.manifest_times()
         known = dict(self._destination.copies.values_list("snapshot__key", "pinned"))
         for key in known.keys() - remote.keys():
@@ -45,7 +46,7 @@ class CopyIndex:
                 self.read(key)
 
     def read(self, key: str) -> None:
-        """Take over what one manifest says now. This can cancel a pending deletion."""
+        """Update the index from one manifest. This can cancel a pending deletion."""
         stored = self._files.read_stored_manifest(key)
         if stored is not None and stored.manifest.key == key:
             self._record(key, stored)
@@ -79,7 +80,10 @@ class CopyIndex:
 
 
 def _is_foreign(row: Snapshot, stored: StoredManifest) -> bool:
-    """Older manifests name no panel: they are ours if the file or the cluster is."""
+    """Return whether another panel wrote the copy.
+
+    Older manifests name no panel: they are ours if the file or the cluster is.
+    """
     if stored.panel:
         return stored.panel != Installation.mark()
     clusters = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}

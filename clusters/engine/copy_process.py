@@ -1,8 +1,8 @@
-"""Run the visit to a place in a process of its own.
+"""Run the sync of a backup destination in a separate process.
 
 A copy may take hours. In Celery's pool it would hit the time limits and occupy a
 process that operations and health checks need. The new process takes over a lease that
-was reserved for it, and ends with the worker.
+was reserved for it, and exits with the worker.
 """
 
 import os
@@ -23,7 +23,7 @@ _STOP_SECONDS = 10.0
 
 
 def start_sync_process(destination_id: int, supervisor: int) -> None:
-    """Begin a visit unless one is running. It ends with the process `supervisor`."""
+    """Start a sync unless one is running. It exits with process `supervisor`."""
     from clusters.engine import places  # not before Django is set up, see `main`
 
     reservation = f"starting-{uuid.uuid4()}"

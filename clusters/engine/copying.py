@@ -1,4 +1,4 @@
-"""Copy snapshots to a place, bring them back, and take away what was deleted."""
+"""Upload, download and delete snapshot copies at a backup destination."""
 
 import fcntl
 import hashlib
@@ -24,14 +24,14 @@ from clusters.models.room import get_keys_in_use
 from clusters.snapshots.places import SnapshotDestination
 
 _CHUNK_BYTES = 1 << 20
-# Not each time: whoever pays for traffic would pay twice.
+# Reading back every copy would double the traffic cost.
 _READ_BACK_INTERVAL = timedelta(days=1)
-# Codes of errors that say that a copy is wrong, not that the place is out of reach.
+# Error codes that mean a bad copy rather than an unreachable destination.
 DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
 
 
 def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
-    """What the panel has and the place has not, the newest first."""
+    """Return local snapshots that the destination lacks, newest first."""
     local_snapshots = Snapshot.objects.filter(is_here=True, deleted_at=None)
     return local_snapshots.exclude(copies__place=destination).order_by("-taken_at")
 
@@ -44,13 +44,13 @@ def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
 
 
 def pending_downloads(destination: Place) -> QuerySet[PlaceCopy]:
-    """What somebody needs on the panel's disk."""
+    """Return the copies that were requested on the panel's disk."""
     wanted = PlaceCopy.objects.filter(place=destination, snapshot__wanted_here=True)
     return wanted.filter(snapshot__is_here=False, snapshot__deleted_at=None)
 
 
 class SnapshotCopier:
-    """One visit to a place."""
+    """The file transfers of one sync with a destination."""
 
     def __init__(
         self,
@@ -66,7 +66,7 @@ class SnapshotCopier:
         self.index = CopyIndex(destination, files, interrupter)
 
     def download(self, row: Snapshot) -> None:
-        """Download one snapshot, unless it arrives from another place first."""
+        """Download one snapshot, unless another destination delivers it first."""
         with _lock_folder(self._catalog.folder.data(row.key).parent):
             if not pending_downloads(self._destination).filter(snapshot=row).exists():
                 return
@@ -108,7 +108,7 @@ class SnapshotCopier:
             manifest, self._pace.wrap(self._read(row.key)), Installation.mark()
         )
         if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
-            self._files.remove(row.key)  # it would come back as a new one
+            self._files.remove(row.key)  # or it would be indexed as new
             return False
         copy, _ = PlaceCopy.objects.get_or_create(
             place=self._destination, snapshot=row, defaults={"pinned": manifest.pinned}
@@ -127,7 +127,7 @@ class SnapshotCopier:
         return not copies.filter(snapshot__cluster_uuid=row.cluster_uuid).exists()
 
     def _read_back(self, copy: PlaceCopy, manifest: Manifest) -> None:
-        """A server may say yes, and keep something else."""
+        """Read a copy back: a server may accept an upload but store other bytes."""
         try:
             downloaded = _verify_checksum(
                 self._files.read_chunks(manifest.key), manifest.sha256
@@ -151,7 +151,7 @@ class SnapshotCopier:
 
 @contextmanager
 def _lock_folder(folder: Path) -> Iterator[None]:
-    """Each place has its own process, and two may have the same snapshot."""
+    """Lock a folder: two sync processes may download the same snapshot."""
     with translate_os_errors(folder):
         folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         folder.mkdir(mode=0o700, exist_ok=True)
@@ -164,7 +164,7 @@ def _lock_folder(folder: Path) -> Iterator[None]:
 
 
 def _verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
-    """The same, and an error in the end if it was not what was copied."""
+    """Yield the chunks, then raise BackendError if their SHA-256 differs."""
     digest = hashlib.sha256()
     for chunk in chunks:
         digest.update(chunk)

@@ -1,4 +1,4 @@
-"""Write down what a step has made of a cluster, in the transaction of its result."""
+"""Apply step results to the cluster definition, in the step's transaction."""
 
 from dataclasses import asdict, replace
 from typing import Any
@@ -22,7 +22,7 @@ from clusters.models import (
 )
 from clusters.models.operation import OperationKind
 
-# What was seen of the old member says nothing about the new one.
+# Observations of the old member do not apply to the new one.
 _RESETS_OBSERVATION = {StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}
 _MEMBER_FIELDS = ("role", "etcd_id", "volume", "initial_cluster", "counts")
 _PORT_FIELDS = ("client_port", "peer_port")
@@ -40,7 +40,7 @@ _CHANGES_DEFINITION = {
 
 
 def get_planned_spec(operation: Operation) -> ClusterSpec:
-    """The definition as it was frozen: of the plan, or of the way back from it."""
+    """Return the frozen spec of the plan, or of its rollback."""
     plan = operation.plan
     if plan is None:
         raise RuntimeError("the plan is not frozen yet")
@@ -49,9 +49,9 @@ def get_planned_spec(operation: Operation) -> ClusterSpec:
 
 
 def apply_step_result(operation: Operation, record: StepRecord) -> None:
-    """Change the definition as this step, which has succeeded, has changed the world.
+    """Update the definition to reflect a step that succeeded.
 
-    Each change counts: who read the definition before must read it again.
+    Each change increments the generation, so earlier readers must reload.
     """
     if record.kind == StepKind.FORGET_CLUSTER:
         Cluster.objects.filter(operations=operation).delete()
@@ -60,7 +60,7 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
 
 
 def discard_new_members(operation: Operation) -> None:
-    """Forget members that an operation was to add when it has touched nothing."""
+    """Delete the members that an operation was to add, if it changed nothing."""
     names = operation.request.get("joining", ())
     if names and not operation.touched:
         rows = Member.objects.filter(cluster__operations=operation, name__in=names)
@@ -93,10 +93,10 @@ def _save_definition(
             "since": since,
             "snapshot": record.result.get("replaced", ""),
         }
-        # What most members had lost is nothing to return to.
+        # A recovery cannot be undone: most members had lost their data.
         cluster.earlier = previous if can_undo else None
     elif not cluster.etcd_id and before.predicted_cluster_id():
-        # It comes from the first members, which may go.
+        # The ID derives from the initial members, which may be removed.
         cluster.etcd_id = as_hex(before.predicted_cluster_id())
     cluster.size = spec.size
     cluster.options = dict(spec.options)
@@ -113,7 +113,7 @@ def _save_definition(
 
 
 def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
-    """Another cluster to etcd, of which nothing was seen yet."""
+    """Store the new identity and drop observations: to etcd it is a new cluster."""
     cluster.token, cluster.snapshot = after.token, after.snapshot
     cluster.bind_address = after.bind_address
     cluster.etcd_id = as_hex(after.predicted_cluster_id())
@@ -123,7 +123,7 @@ def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
 def _apply_step(
     before: ClusterSpec, record: StepRecord, target: ClusterSpec
 ) -> ClusterSpec:
-    """The definition of now, with what this step has changed of it."""
+    """Return the current definition with this step's changes applied."""
     name = record.target
     if record.kind in _DEFINITION_ONLY_STEPS:
         return _DEFINITION_ONLY_STEPS[StepKind(record.kind)](before, record, target)
@@ -143,7 +143,7 @@ def _apply_step(
 def _apply_options(
     before: ClusterSpec, record: StepRecord, target: ClusterSpec
 ) -> ClusterSpec:
-    """Once the last round is over."""
+    """Apply the new options once the last round has finished."""
     if record.turn != len(target.rounds):
         return before
     container_settings = {name: getattr(target, name) for name in SETTINGS}
@@ -196,7 +196,7 @@ def _save_member(
 
 
 def _get_location_fields(member: MemberSpec) -> dict[str, Any]:
-    """It may be on another host now."""
+    """Return the member's host, address and ports, which may have changed."""
     ports = {name: getattr(member, name) for name in _PORT_FIELDS}
     host = Host.objects.get(name=member.host)
     return {"host": host, "address": member.address or None, **ports}

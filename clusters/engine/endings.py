@@ -1,4 +1,7 @@
-"""Write down how operations go on and end, as `core/next_move.py` decides it."""
+"""Record operation state transitions: continue, pause, roll back or end.
+
+The decision itself is made by `next_move` in `clusters.core`.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -47,17 +50,16 @@ from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import StepState, get_rolling_progress, is_applied, reset_turn
 
 ROLLBACK_DEADLINE = timedelta(minutes=15)
-# Who has paused an operation in which a member did not come back.
+# The pause actor when a member fails to come back during an operation.
 PANEL_ACTOR_NAME = "etcdpanel"
 
 
 @dataclass(frozen=True, slots=True)
 class RollbackPlan:
-    """The steps that undo an operation, and the definition and the images that they
-    work with if they are not those of its plan.
+    """The steps that undo an operation, with their own spec and images if needed.
 
-    `advice` says what came of it when nothing can be undone any more. `to` is where it
-    leads.
+    `advice` explains the result when nothing can be undone any more. `to` is the state
+    that the rollback leads to.
     """
 
     steps: Plan
@@ -74,9 +76,9 @@ def apply_next_move(
     *,
     is_complete: bool,
 ) -> bool:
-    """Decide what follows when no step runs; False when it has ended, or stands still.
+    """Decide what follows when no step runs; False if it ended or is paused.
 
-    Members that reported a moment ago are not asked again for the last observation.
+    The final observation reuses `reports` instead of probing those members again.
     """
     operation = journal.operation
     is_blocked = problem is not None and problem.code == WRITES_BLOCKED
@@ -87,14 +89,14 @@ def apply_next_move(
     while isinstance(move, RollBack) and (
         rollback_plan is None or rollback_plan.to != move.to
     ):
-        # Hosts are asked while nothing is locked; then it is decided once more.
+        # Query the hosts without holding a lock, then decide again.
         rollback_plan = replace(_plan_rollback(operation, move.to), to=move.to)
         move = _decide(journal, problem, rollback_plan, is_complete=is_complete)
     return not isinstance(move, End | Pause)
 
 
 def end_after_crashes(journal: Journal) -> None:
-    """The operation crashed its worker several times: a user must check it."""
+    """End an operation that repeatedly crashed its worker; a user must check it."""
     problem = Failed(
         code="poison",
         why=say(
@@ -107,7 +109,7 @@ def end_after_crashes(journal: Journal) -> None:
 
 
 def end_incompatible_plan(journal: Journal) -> None:
-    """A panel of another version froze the plan; its steps may mean something else."""
+    """End an operation planned by another panel version, whose steps may differ."""
     problem = Failed(
         code="plan_version",
         why=say(
@@ -125,7 +127,7 @@ def end_incompatible_plan(journal: Journal) -> None:
 
 
 def end_outdated(journal: Journal, problem: Failed) -> None:
-    """The definition is outdated, so the operation neither continues nor rolls back."""
+    """End without a rollback because the definition is outdated."""
 
     def build_entry(row: Operation) -> JournalEntry:
         state = (
@@ -148,12 +150,12 @@ def end_with_internal_error(journal: Journal) -> None:
 
 
 def _abort(journal: Journal, state: OperationState, problem: Failed) -> None:
-    """The panel itself cannot go on, whatever the steps say."""
+    """End the operation regardless of the state of its steps."""
     journal.decide(partial(_build_end_entry, state=state, problem=problem))
 
 
 def _observe(operation: Operation, reports: Mapping[str, MemberReport]) -> None:
-    """Pages show the new state as soon as they show the end."""
+    """Refresh the observation, so pages show the new state along with the end."""
     # The steps may have changed its definition, or removed it.
     before = operation.cluster
     cluster = before and Cluster.objects.filter(pk=before.pk).first()
@@ -212,7 +214,7 @@ def _build_status(row: Operation) -> OperationStatus:
 
 
 def _may_hold_data(operation: Operation) -> bool:
-    """Whether an earlier attempt created something that may hold data by now."""
+    """Return whether an earlier attempt created something that may hold data."""
     if operation.cluster is None:
         return False
     others = operation.cluster.operations.exclude(pk=operation.pk)
@@ -227,7 +229,7 @@ def _build_end_entry(
     elif state == OperationState.SUCCEEDED:
         reason = row.rules.success or summarize_repair(row)
         changes = {"explanation": reason.as_json()}
-    else:  # after a rollback: what caused it stays
+    else:  # after a rollback: keep its cause
         reason, changes = Text.from_json(row.explanation), {}
 
     def close() -> None:
@@ -246,10 +248,10 @@ def _build_end_entry(
 
 
 def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
-    """Stand still, without a worker and without a deadline.
+    """Build the entry that pauses an operation, with no worker or deadline.
 
-    A member that did not come back has a failed step, from which a person lets it go
-    on. One that was taken back is as it was before its turn.
+    A member that did not come back has a failed step, from which a user resumes. A
+    rolled-back member is as it was before its turn.
     """
     progress = get_rolling_progress(row)
     changes: dict[str, Any] = failure_fields(problem) if problem else {}
@@ -281,7 +283,7 @@ def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
 
 
 def _mark_last_step_failed(row: Operation, problem: Failed) -> None:
-    """The turn that was under way is not done, whatever became of it."""
+    """Ensure that the current member's turn has a failed step."""
     steps = row.steps.exclude(state=StepState.QUEUED)
     last = steps.order_by("seq").last()
     if last is not None and not steps.filter(state=StepState.FAILED).exists():
@@ -293,13 +295,15 @@ def _mark_last_step_failed(row: Operation, problem: Failed) -> None:
 def _build_rollback_entry(
     row: Operation, ending: EndState, problem: Failed, rollback_plan: RollbackPlan
 ) -> JournalEntry:
-    """Begin the rollback that leads to `ending`; what was open is cancelled, unless it
-    is to go on some day."""
+    """Build the entry that starts a rollback leading to `ending`.
+
+    Open steps are canceled, unless the operation pauses and may resume.
+    """
 
     def replan() -> None:
         if ending != EndState.PAUSED:
             cancel_open_steps(row)
-        row.steps.filter(rollback=True).delete()  # of a member that was taken back
+        row.steps.filter(rollback=True).delete()  # from a single-member rollback
         first = StepRecord.objects.filter(operation=row).count()
         StepRecord.objects.bulk_create(
             StepRecord.of(row, number, step, rollback=True)
@@ -359,7 +363,7 @@ def _plan_rollback(operation: Operation, to: EndState) -> RollbackPlan:
 
 
 def _get_stopped_members(operation: Operation) -> tuple[str, ...]:
-    """Members that the operation has stopped or recreated, the last one first."""
+    """Return the members that the operation stopped or recreated, latest first."""
     kinds = [StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER]
     if operation.kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
         kinds.append(StepKind.CREATE_MEMBER)  # a lost member had nothing to stop

@@ -10,7 +10,7 @@ from clusters.engine.job import Job
 
 
 def ensure_etcdutl(job: Job, host: str) -> str:
-    """The image that has the tool; empty on a process host, which uses its newest."""
+    """Return the image that has etcdutl; empty on a process host (uses its newest)."""
     spec = job.spec
     minimum = FIRST_WITH_BUMP if spec.raises_revision else FIRST_ETCDUTL
     cluster_version = Version.parse(spec.version)
@@ -28,7 +28,7 @@ def ensure_etcdutl(job: Job, host: str) -> str:
 
 
 def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
-    """The pinned image or binary of an etcd version, pulled if it is missing."""
+    """Return the pinned image or binary of an etcd version, pulling it if needed."""
     driver, reference = job.backends.drivers[host], version
     if job.spec.capabilities.images:
         reference = full_reference(image, job.backends.repositories[host], version)
@@ -42,7 +42,7 @@ def ensure_image(job: Job, host: str, version: str, image: str = "") -> str:
 
 
 def _download(job: Job, host: str) -> str:
-    """Try each release line: a mirror may carry only some of them."""
+    """Download etcd, trying each minor version: a mirror may carry only some."""
     errors = []
     for minor in sorted(
         line for line in MINOR_RELEASES if line >= FIRST_WITH_BUMP.major_minor

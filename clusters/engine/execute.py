@@ -1,5 +1,4 @@
-"""Run one step: observe, check whether it is done or must be refused, check the fence,
-make the one call, observe again."""
+"""Run one attempt at a step: observe, evaluate, check the fence, apply, verify."""
 
 from typing import Any
 
@@ -93,18 +92,18 @@ HANDLERS: dict[StepKind, StepHandler] = {
 
 _MIN_RETRY_SECONDS = 0.1
 _MAX_RETRY_SECONDS = 1.0
-# The host says that somebody was quicker: most often an earlier attempt of this step,
-# whose call may still be under way: an engine takes the name first, and shows it last.
+# These errors mean a concurrent call won, usually an earlier attempt at this step that
+# is still in flight: Docker reserves a name before it lists the object.
 _RACE_CODES = {"name_taken", "members_changing"}
 
 
 def execute_step(job: Job) -> Outcome:
-    """One attempt at one step; never raises what the world outside does."""
+    """Run one attempt at a step, turning backend errors into outcomes."""
     handler = HANDLERS[job.step.kind]
     try:
         return _attempt(handler, job)
     except Unavailable as error:
-        # An election is over in a moment; an engine that restarts takes longer.
+        # An election ends quickly; a Docker restart takes longer.
         retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
         return NotYet(why=error.text, retry_in=retry_in)
     except BackendError as error:
@@ -116,7 +115,8 @@ def _attempt(handler: StepHandler, job: Job) -> Outcome:
     outcome = handler.evaluate(job, observed)
     if outcome is not None:
         return outcome
-    # The border is before the fence: whoever slept there past its lease is stopped.
+    # The failpoint precedes the fence check, which stops a worker that hung there past
+    # its lease.
     failpoints.trigger_failpoint(job.step.kind, "before_call")
     job.guard()
     with fenced(job.guard):

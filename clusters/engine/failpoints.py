@@ -1,18 +1,17 @@
-"""Named places where a test may break the engine; nothing happens elsewhere.
+"""Named failpoints at which tests inject faults into the engine.
 
 `ETCDPANEL_FAILPOINTS="start_member.before_call=kill;create_member.after_call=drop"`.
-Off unless the variable is set when the process starts. Each place breaks once in a
-process; written as `MODE@FILE` it breaks when the file is there, and takes it away, so
-that one of all processes breaks once, and again when the file comes again. The modes:
+Off unless the variable is set at process start. Each failpoint fires once per process.
+Written as `MODE@FILE`, it fires when the file exists and deletes it, so exactly one
+process fires each time the file is created. Modes:
 
-- `kill` or `kill:group`: this process is gone at once, or its whole process group, as
-  when all of a worker is killed.
-- `raise`: a bug, as far as the engine knows.
-- `hang:SECONDS` or `hang:FIFO`: this thread waits so long, or until somebody opens the
-  named pipe to write and closes it.
-- `drop`: what was done was done, but its answer is lost; for `after_call`.
-- `database` or `database:SECONDS`: PostgreSQL ends all sessions of the database, as
-  when it restarts; a file of SQLite is locked by somebody else for so long.
+- `kill` or `kill:group`: SIGKILL this process, or its whole process group.
+- `raise`: raise an unexpected exception, like a bug.
+- `hang:SECONDS` or `hang:FIFO`: block for that long, or until a writer opens and closes
+the named pipe.
+- `drop`: lose the response of a call that succeeded; for `after_call`.
+- `database` or `database:SECONDS`: end all PostgreSQL sessions, as a restart does, or
+lock the SQLite file for that long.
 """
 
 import os
@@ -38,7 +37,7 @@ BOUNDARIES = (
 
 
 class InjectedError(RuntimeError):
-    """What a failpoint of mode `raise` raises: a bug, as far as the engine knows."""
+    """Raised by a failpoint in mode `raise`; the engine treats it as a bug."""
 
 
 def _parse(setting: str) -> dict[str, str]:
@@ -50,19 +49,19 @@ _ARMED = _parse(os.environ.get("ETCDPANEL_FAILPOINTS", ""))
 
 
 class HasStepKind(Protocol):
-    """Whatever is of a kind of step."""
+    """Any object with a step kind."""
 
     kind: str
 
 
 def trigger_failpoints(steps: Iterable[HasStepKind], boundary: str) -> None:
-    """Pass a border that several steps pass together."""
+    """Trigger the failpoint of each step at a shared boundary."""
     for step in steps:
         trigger_failpoint(step.kind, boundary)
 
 
 def trigger_failpoint(kind: str, boundary: str) -> None:
-    """Pass a step border; break here when a test asked for it."""
+    """Inject the configured fault, if any, at a step boundary."""
     name = f"{kind}.{boundary}"
     armed = _ARMED.get(name)
     if armed is None:
@@ -76,7 +75,7 @@ def trigger_failpoint(kind: str, boundary: str) -> None:
 
 
 def _claim_file(file: str) -> bool:
-    """Whether this thread, of all threads and processes, takes the file away."""
+    """Delete the file and return whether this thread was the one that did."""
     try:
         Path(file).unlink()
     except FileNotFoundError:

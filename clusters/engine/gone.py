@@ -1,4 +1,4 @@
-"""Errors while observing rows that may be deleted meanwhile."""
+"""Error handling for background work on rows that may be deleted meanwhile."""
 
 import logging
 from collections.abc import Iterator
@@ -31,7 +31,7 @@ def isolate_errors(row: Model) -> Iterator[None]:
         with ignore_errors_if_deleted(row):
             yield
     except (OperationalError, InterfaceError):
-        raise  # the database is away: the others would fail as well
+        raise  # database down: the others would fail too
     except Exception:
         log.exception("Observing %s failed; the others continue.", row)
 

@@ -1,7 +1,7 @@
 """Find out whether the volumes of stopped members hold data.
 
-A process host reads its folders. An engine is asked through the member's container, and
-only while that is stopped, because it mounts the volume for the answer.
+A process host reads its folders. Docker is queried through the member's container, and
+only while that is stopped, because Docker mounts the volume to answer.
 """
 
 from collections.abc import Iterator
@@ -27,8 +27,10 @@ from clusters.models.operation import OperationKind, OperationState
 def inspect_volume_data(
     cluster: Cluster, spec: ClusterSpec, backends: Backends, observed: ObservedCluster
 ) -> ObservedCluster:
-    """The same, with whether the volumes hold data; nothing is said of it before the
-    cluster has formed, for then there need not be any."""
+    """Return the observation with `holds_data` set on its volumes.
+
+    It stays unknown until the cluster has formed, since empty volumes are normal then.
+    """
     volumes = {
         name: dict(_inspect_volumes(spec, host, backends.drivers[name]))
         for name, host in observed.hosts.items()
@@ -51,7 +53,10 @@ def inspect_volume_data(
 
 
 def has_formed(cluster: Cluster) -> bool:
-    """Also true if only the write check of its create failed."""
+    """Return whether the cluster was adopted or successfully created.
+
+    A create that failed only its write check counts too.
+    """
     creates = Operation.objects.filter(cluster=cluster, kind=OperationKind.CREATE)
     return (
         bool(cluster.adopted)
@@ -84,7 +89,7 @@ def _inspect_volumes(
 def _inspect_volume(
     volume: ObservedVolume, driver: Driver, instance: str
 ) -> ObservedVolume:
-    """An engine that does not say it now is asked again at the next look."""
+    """Set `holds_data`; on an error, leave it for the next health check."""
     try:
         return replace(volume, holds_data=driver.holds_data(instance))
     except BackendError:

@@ -43,7 +43,7 @@ class Inventory:
 
     @property
     def hosts(self) -> Collection[str]:
-        """Those that answered."""
+        """Return the names of the hosts that responded."""
         return self._hosts.keys()
 
     def inspect(self) -> FoundResources:
@@ -101,7 +101,7 @@ class Inventory:
         return any(defined.name == member for defined in self.spec.on(host))
 
     def _precedence(self, found: tuple[str, ObservedInstance]) -> tuple[bool, ...]:
-        """A member is found twice if it moved, or if two hosts are one engine."""
+        """Rank duplicates, found if a member moved or two hosts share an engine."""
         host, observed = found
         is_defined = self._is_defined_on(host, observed.member)
         return observed.id in self.unrecorded, is_defined, host in self.spec.hosts
@@ -109,7 +109,7 @@ class Inventory:
     def _found_volumes(
         self, members: dict[str, FoundMember]
     ) -> tuple[FoundVolume, ...]:
-        """Each once, preferably on the host of its member."""
+        """Return each volume once, preferring the host of its member."""
         hosts = {member.name: member.host for member in self.spec.members}
         hosts |= {name: member.host for name, member in members.items()}
         found: dict[str, FoundVolume] = {}

@@ -1,4 +1,4 @@
-"""What a step gets to work with."""
+"""Job and Backends: the context that step handlers work with."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -45,11 +45,11 @@ class Backends:
 class Job:
     """One attempt at one step.
 
-    `guard` raises when the lease is lost; it is called right before the one call that
-    changes something. `images` are the pinned images of the hosts; in `reports` is kept
-    what the members said last, in `scratch` what this attempt got from outside. `formed`:
-    the cluster was whole before, so that its members have data. `waited` counts the
-    seconds since the step began.
+    `guard` raises if the lease is lost; it is called right before the one mutating
+    call. `images` are the pinned images by host. `reports` caches the latest member
+    reports, and `scratch` holds values that this attempt got from outside. `formed`
+    means the cluster has run before, so its members have data. `waited` is the seconds
+    since the step began.
     """
 
     spec: ClusterSpec
@@ -102,5 +102,5 @@ class Job:
         )
 
     def owns(self, observed: ObservedObject) -> bool:
-        """Whether a thing is this cluster's, and no later claim has made it."""
+        """Return whether an object belongs to this panel and this cluster."""
         return observed.belongs_to(self.backends.installation, self.spec.name)

@@ -43,7 +43,7 @@ DATABASE_RETRY_SECONDS = 60.0
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JournalEntry:
-    """A change of an operation with its line in the log, and what changes with it."""
+    """Field changes of an operation, their log line, and related writes (`body`)."""
 
     line: LogLine
     changes: Mapping[str, Any]
@@ -51,7 +51,7 @@ class JournalEntry:
 
 
 class UserRequests(NamedTuple):
-    """What people want of a running operation."""
+    """Pending user requests to a running operation."""
 
     cancel: bool
     pause: bool
@@ -59,7 +59,7 @@ class UserRequests(NamedTuple):
 
 
 class Journal:
-    """One claim of one operation. Writes happen in the thread that made it."""
+    """The writes of one claim on an operation, made in the claiming thread."""
 
     def __init__(self, operation: Operation, lease: timedelta) -> None:
         self.operation = operation
@@ -121,8 +121,10 @@ class Journal:
         deadline: timedelta,
         save_definition: Callable[[], None],
     ) -> None:
-        """Store the plan before the first side effect, together with what it decided
-        for the definition. A worker that lost its lease changes neither."""
+        """Store the plan and its definition changes before the first side effect.
+
+        A worker that lost its lease changes neither.
+        """
 
         def body() -> None:
             save_definition()
@@ -144,7 +146,7 @@ class Journal:
     def begin(
         self, records: Sequence[StepRecord], lines: Sequence[LogLine], *, touching: bool
     ) -> None:
-        """Write the intent of steps that start together."""
+        """Mark steps as running before they make their calls."""
         now = self.now()
         for record in records:
             record.state = StepState.RUNNING
@@ -177,15 +179,15 @@ class Journal:
             self.operation.cluster = None
 
     def write_progress(self, records: Sequence[StepRecord]) -> None:
-        """Note how far steps are; their lines say nothing of it."""
+        """Store the progress of steps without adding log lines."""
         self.write(body=lambda: _update(records, ["progress"]))
         wakeup.notify_new_lines(str(self.operation.pk))
 
     def decide(self, build_entry: Callable[[Operation], JournalEntry | None]) -> None:
-        """Write what `build_entry` makes of the operation's row.
+        """Write the entry that `build_entry` derives from the operation's row.
 
-        The row is locked meanwhile: nobody changes the operation, or asks for another
-        end, between the decision and the commit.
+        The row stays locked, so nothing can change it or request another end between
+        the decision and the commit.
         """
         logged = False
 
@@ -206,13 +208,13 @@ class Journal:
             wakeup.notify_new_lines(str(self.operation.pk))
 
     def park(self, retry_in: float) -> None:
-        """Release the operation until it is worth another attempt."""
+        """Release the operation and schedule its next run in `retry_in` seconds."""
         self.write(
             owner="", lease_until=None, next_run_at=Now() + timedelta(seconds=retry_in)
         )
 
     def get_user_requests(self) -> UserRequests:
-        """What people have asked for by now; also notices a lost lease."""
+        """Return pending user requests; raise LeaseLostError if the lease is lost."""
         rows = Operation.objects.filter(pk=self.operation.pk, state__in=ACTIVE_STATES)
         columns = ("fence", "cancel_requested_at", "pause_actor", "takes_back")
         row = rows.values_list(*columns).first()
@@ -223,7 +225,7 @@ class Journal:
 
 
 def retry_on_database_error(write: Callable[[], _Result]) -> _Result:
-    """Run a transaction, waiting for a database that is away for a while."""
+    """Run a transaction, retrying while the database is briefly unavailable."""
     deadline = time.monotonic() + DATABASE_RETRY_SECONDS
     pause = 0.05
     while True:
@@ -239,7 +241,7 @@ def retry_on_database_error(write: Callable[[], _Result]) -> _Result:
 
 
 def failure_fields(problem: Failed) -> dict[str, Any]:
-    """The columns that explain an end."""
+    """Return the field values that describe a failure."""
     return {
         "code": problem.code,
         "explanation": problem.why.as_json(),
@@ -253,7 +255,7 @@ def failure_fields(problem: Failed) -> dict[str, Any]:
 
 
 def load_failure(record: StepRecord) -> Failed:
-    """Why a step failed, for the worker that continues after a crash."""
+    """Load a step's stored failure, for the worker that takes over after a crash."""
     result = record.result
     return Failed(
         code=result.get("code", ""),

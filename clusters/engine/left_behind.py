@@ -1,7 +1,7 @@
-"""Keep old members out whose host was away while their cluster went on without it.
+"""Remove stale members from a host that was down while their cluster moved on.
 
-Such a host starts them again by itself when it comes back. They have old data and
-belong to another cluster by then, but several of them together would still serve it.
+Such a host restarts them when it comes back. They have old data and belong to another
+cluster by then, but enough of them together would still serve it.
 """
 
 import logging
@@ -20,9 +20,9 @@ log = logging.getLogger(__name__)
 
 
 def remove_stale_members(host: Host, driver: Driver) -> None:
-    """End what is left of members that are elsewhere by now; their data stays.
+    """Remove instances of members that now run elsewhere, keeping their data.
 
-    A cluster of which somebody has paused the automatic repair is left alone.
+    Skips clusters whose automatic repair is paused.
     """
     for cluster in Cluster.objects.filter(hands_off=False).exclude(old_data=[]):
         spec = cluster.to_spec()
@@ -42,7 +42,7 @@ def _find_stale_names(spec: ClusterSpec, host: str) -> Iterator[str]:
 def _remove_instance(
     cluster: Cluster, spec: ClusterSpec, name: str, driver: Driver
 ) -> None:
-    """By its ID: what an operation makes meanwhile has another one."""
+    """Remove a stale instance by ID, which spares one created concurrently."""
     instance = driver.find_instance(instance_name(spec.name, name))
     if instance is None or not instance.belongs_to(Installation.mark(), spec.name):
         return
@@ -57,7 +57,7 @@ def _remove_instance(
 
 
 def _get_current_instance_id(spec: ClusterSpec, name: str) -> str:
-    """Two hosts may be one engine, whose member is then the one of today."""
+    """Return the current member's instance ID; two hosts may share an engine."""
     member = next((m for m in spec.members if m.name == name), None)
     if member is None:
         return ""
@@ -67,7 +67,7 @@ def _get_current_instance_id(spec: ClusterSpec, name: str) -> str:
 
 
 def _may_be_relocating(cluster: Cluster) -> bool:
-    """Members may just be made here, and the definition does not know it yet."""
+    """Return whether an operation may be creating members not yet recorded."""
     paused = select_kinds(lambda rules: rules.pauses_health_checks)
     running = Operation.objects.filter(
         cluster_name=cluster.name, state__in=ACTIVE_STATES

@@ -1,4 +1,4 @@
-"""How long a step may take before it counts as failed."""
+"""Timeouts of steps."""
 
 from datetime import timedelta
 
@@ -29,7 +29,7 @@ ROLLBACK_STEP_TIMEOUT = timedelta(minutes=10)
 
 
 def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
-    """From the first attempt at a step to the last; `bootstrap` is the setting."""
+    """Return the timeout across all attempts; `bootstrap` is the configured one."""
     if record.rollback or record.operation.rules.removes:
         return ROLLBACK_STEP_TIMEOUT
     if record.kind == StepKind.AWAIT_REGISTRATION:

@@ -1,4 +1,4 @@
-"""The words an operation's log is written in."""
+"""Builders for the lines of an operation's log."""
 
 from collections.abc import Sequence
 
@@ -11,7 +11,7 @@ from clusters.models.step import get_rolling_progress
 
 
 def steps_started(records: Sequence[StepRecord]) -> list[LogLine]:
-    """One line for each step that starts for the first time."""
+    """Return one line for each step that starts for the first time."""
     return [
         LogLine(
             code="step_started",

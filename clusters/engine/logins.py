@@ -1,4 +1,4 @@
-"""Try logins that people have typed, and keep those that etcd takes."""
+"""Test etcd credentials that users entered, and store those that etcd accepts."""
 
 import uuid
 from datetime import timedelta
@@ -17,12 +17,12 @@ from clusters.engine.steps.logins import no_quorum_auth_error
 from clusters.models import Cluster, LoginTrial
 from clusters.models.login_trial import LIFETIME, CredentialTestState
 
-# So long the message of a trial may take before the sweep looks for it.
+# After this long, the sweep assumes that the task message was lost.
 _MESSAGE_GRACE_PERIOD = timedelta(seconds=1)
 
 
 def get_pending_credential_tests() -> list[uuid.UUID]:
-    """Trials whose message was lost; those that nobody waits for any more go."""
+    """Return the tests whose message was lost, and delete expired ones."""
     LoginTrial.objects.filter(created_at__lt=Now() - LIFETIME).delete()
     pending = LoginTrial.objects.filter(state=CredentialTestState.ASKED)
     late = pending.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
@@ -30,7 +30,7 @@ def get_pending_credential_tests() -> list[uuid.UUID]:
 
 
 def run_credential_test(trial_id: uuid.UUID) -> None:
-    """Try a login, and keep it only if etcd takes it; doing it twice is harmless."""
+    """Test credentials and store them only if etcd accepts them. Idempotent."""
     rows = LoginTrial.objects.select_related("cluster")
     attempt = rows.filter(pk=trial_id, state=CredentialTestState.ASKED).first()
     if attempt is None:

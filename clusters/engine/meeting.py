@@ -1,4 +1,4 @@
-"""Where the members of one cluster meet, as the panel reaches it."""
+"""The panel's clients for the discovery store, service or DNS of one cluster."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -12,10 +12,10 @@ from clusters.discovery.base import NameServers, Registry, TokenIssuer, Writable
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DiscoveryContext:
-    """What the steps of a mode work with; all is dialled when it is first used.
+    """The clients that discovery steps use. Each connects on first use.
 
-    `store` makes the registry of a ticket whose tokens the panel writes, `service` that
-    of the public service; `candidate` is the store's definition, when this panel has one.
+    `store` opens a registry whose tokens the panel writes, `service` that of the public
+    service. `candidate` is the store's definition, if this panel has one.
     """
 
     store: Callable[[DiscoveryConfig], WritableRegistry]
@@ -36,7 +36,7 @@ class DiscoveryContext:
 
 
 def get_registry_key(mode: BootstrapMode, discovery_config: DiscoveryConfig) -> str:
-    """By which a registry knows a ticket: the token, or the path of its URL."""
+    """Return a token's key in its registry: the token (v3) or the URL's path."""
     if mode == BootstrapMode.DISCOVERY_V3:
         return discovery_config.token
     return discovery_url_path(discovery_config.url)

@@ -1,4 +1,4 @@
-"""Why a member is down, by the last lines of its log, stored with the observation.
+"""Diagnose a down member from its last log lines, for its observation.
 
 The log is read when the member's status changes or it was restarted, and at each
 observation until a cause is found. After that it is read at most every 30 s, because a
@@ -42,7 +42,7 @@ def diagnose_member_data(
     *,
     hands_off: bool,
 ) -> dict[str, Any]:
-    """The same for one whose data is gone or cannot be read."""
+    """Return facts for a member whose data is gone or unreadable, else nothing."""
     host, volume = (
         observed.hosts[member.host],
         lost.find_data_volume(spec, member, observed),
@@ -72,7 +72,7 @@ def _build_facts(reason: Text, advice: Text, cause: str) -> dict[str, Any]:
 def diagnose_down_member(
     row: Member, status: MemberStatus, instance: ObservedInstance | None, driver: Driver
 ) -> dict[str, Any]:
-    """What its log adds to the facts of a member that is down; nothing otherwise."""
+    """Return the facts that a down member's log yields; empty if it is up."""
     if instance is None or (status not in _DOWN and instance.state != RunState.EXITED):
         return {}
     cached = _get_cached_diagnosis(row, status, instance)
@@ -86,21 +86,21 @@ def diagnose_down_member(
     facts = _diagnose_log(status, instance, lines)
     loops = status == MemberStatus.CRASH_LOOP
     if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:
-        return cached  # a member that is just starting has not said it yet
+        return cached  # a restarting member has not logged it yet
     return facts | {_READ_AT: timezone.now().isoformat()}
 
 
 def _get_cached_diagnosis(
     row: Member, status: MemberStatus, instance: ObservedInstance
 ) -> dict[str, Any]:
-    """The cause that was read before, when nothing has changed since."""
+    """Return the earlier diagnosis if nothing has changed since."""
     before = Observation.objects.filter(member=row, status=status.value).first()
     facts = before.facts if before else {}
     if not (facts.get("cause") and facts.get(_READ_AT)):
         return {}  # it may have been read while the member was just starting
     ran_again = facts.get("started_at") != instance.started_at
     if ran_again and status != MemberStatus.CRASH_LOOP:
-        return {}  # what it says now is of another end
+        return {}  # the log now describes another exit
     return {name: facts[name] for name in _FACTS if name in facts}
 
 
@@ -113,7 +113,7 @@ def _diagnose_log(
 ) -> dict[str, Any]:
     found = explain_log(lines)
     if found and found.is_wait and instance.state != RunState.RUNNING:
-        found = None  # one that has ended does not wait
+        found = None  # an exited member is not waiting
     if found is None and status == MemberStatus.UNREACHABLE:
         return {}
     return {

@@ -1,7 +1,6 @@
-"""Ports of members that go to another host, because theirs is away.
+"""Allocate ports for members that move off an unreachable host.
 
-They have both those of their old place and of the new one until it is known where they
-serve.
+They hold ports on both the old and the new host until it is known where they serve.
 """
 
 from contextlib import suppress
@@ -23,18 +22,18 @@ _MAX_ATTEMPTS = 20
 def allocate_relocation_ports(
     cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
-    """The definition with ports that are free where its members go."""
+    """Return the spec with free ports on the hosts that members move to."""
     rows = cluster.members.select_related("host")
     for row in rows:
         member = spec.member(row.name)
         if member.host != row.host.name:
-            with suppress(BackendError):  # the check of the host says it
+            with suppress(BackendError):  # the host check reports it
                 spec = _allocate_member_ports(cluster, row, spec, backends)
     return spec
 
 
 def release_unused_ports(operation: Operation) -> None:
-    """Once it is over, members have the ports of the place where they are."""
+    """After an operation, release the ports that moved members do not use."""
     if not operation.request.get("places"):
         return
     for row in Member.objects.filter(cluster__operations=operation):
@@ -69,7 +68,7 @@ def _allocate_member_ports(
 
 
 def _lease_ports(row: Member, moved: MemberSpec) -> bool:
-    """False when a create was faster."""
+    """Lease the member's new ports; False if a create took them first."""
     host = Host.objects.get(name=moved.host)
     wanted = {moved.client_port, moved.peer_port}
     owned = row.leases.filter(host=host, port__in=wanted)

@@ -1,4 +1,4 @@
-"""Whether a cluster still takes the release that it had before an upgrade."""
+"""Decide whether an upgrade can still be rolled back."""
 
 from contextlib import suppress
 
@@ -11,9 +11,10 @@ from clusters.engine.job import Backends
 def is_upgrade_irreversible(
     current: ClusterSpec, planned: ClusterSpec, backends: Backends
 ) -> bool:
-    """etcd lets no older member start once all members work as the newer one.
+    """Return whether the cluster version has moved to the newer minor version.
 
-    Whoever does not answer is not counted: while one is down, they do not.
+    etcd then lets no older member start. Unresponsive members are skipped, since the
+    cluster version cannot advance while one is down.
     """
     before = Version.parse(current.version)
     if before is None or current.version == planned.version:

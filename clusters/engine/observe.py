@@ -1,4 +1,4 @@
-"""Take one snapshot of the world, as far as one cluster goes."""
+"""Read a cluster's instances, volumes, images and networks from its hosts."""
 
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -17,12 +17,12 @@ from clusters.drivers.base import Driver, networks_of
 from clusters.engine.job import Backends
 
 _Observed = TypeVar("_Observed")
-# Questions to one host at a time.
+# Per host.
 _MAX_CONCURRENT_CALLS = 4
 
 
 def inspect_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
-    """Look at every host of a cluster, side by side."""
+    """Inspect all hosts of a cluster in parallel."""
     with ThreadPoolExecutor(max_workers=max(len(spec.hosts), 1)) as threads:
         observed = threads.map(
             lambda host: _inspect_or_mark_unusable(spec, host, backends), spec.hosts
@@ -32,7 +32,7 @@ def inspect_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
 
 
 def inspect_host(spec: ClusterSpec, host: str, backends: Backends) -> ObservedHost:
-    """One host, a few questions at a time; BackendError when it does not answer."""
+    """Inspect one host; raise BackendError if it does not respond."""
     with ThreadPoolExecutor(max_workers=_MAX_CONCURRENT_CALLS) as threads:
         try:
             return _query_host(spec, host, backends, threads)
@@ -100,7 +100,7 @@ def _query_host(
 def _dns_images(
     driver: Driver, backends: Backends
 ) -> tuple[ObservedImage | None, ObservedImage | None]:
-    """That of this panel; when it is not there, that of an earlier one."""
+    """Find this version's DNS image or, failing that, an earlier version's."""
     if found := driver.find_image(backends.discovery_context.dns_image):
         return found, None
     return None, driver.find_image(backends.discovery_context.old_dns_image)

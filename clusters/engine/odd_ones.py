@@ -1,10 +1,10 @@
-"""Members that answer with other data than the rest: etcd itself does not notice."""
+"""Find members whose data differs from the rest, which etcd does not notice."""
 
 from clusters.core.snapshots import Manifest, get_divergent_members
 from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind, OperationState
 
-# After them a member has another copy.
+# After these operations, a member has a different copy of the data.
 _REPLACES_DATA = (
     OperationKind.REPLACE,
     OperationKind.RESTORE,
@@ -15,7 +15,10 @@ _REPLACES_DATA = (
 
 
 def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
-    """As each snapshot compares them, which is every hour where there is a schedule."""
+    """Return the members whose hash differed in the newest snapshot.
+
+    Every snapshot compares the members: hourly with the default schedule.
+    """
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     newest = snapshots.order_by("-taken_at").first()
     divergent = (

@@ -128,7 +128,7 @@ def _save(job: Job, source: _Source, manifest: Manifest) -> Manifest:
 def _build_manifest(
     job: Job, cluster: Cluster, source: _Source, reason: SnapshotReason
 ) -> Manifest:
-    """Everything but the contents of the database."""
+    """Build the manifest, except for the fields read from the database."""
     spec, name = job.spec, source.member.name
     members = {voter.name: DataComparison.UNKNOWN.value for voter in spec.voters}
     return Manifest(
@@ -168,7 +168,7 @@ def _with_contents(manifest: Manifest, extracted: OfflineDatabase) -> Manifest:
 
 
 def _stream_as_snapshot(job: Job, database: Path) -> Iterator[bytes]:
-    """As etcd sends it: the pages without the preallocated rest, then their SHA-256."""
+    """Yield etcd's snapshot format: the used pages, then their SHA-256."""
     digest, current = hashlib.sha256(), 0
     with database.open("rb") as file:
         with map_file(file) as data:

@@ -1,5 +1,4 @@
-"""Find what the panel created but no cluster owns, and remove it where that is provably
-safe.
+"""Find the panel's objects that no cluster owns, and remove them where safe.
 
 A failed listing proves nothing, and neither does a cluster with a running operation:
 absence alone is never a reason to act.
@@ -33,7 +32,7 @@ MIN_ORPHAN_AGE = timedelta(minutes=10)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _KnownClusters:
-    """The clusters that things may belong to, read before the host was listed."""
+    """The names of existing clusters and of those with an active operation."""
 
     clusters: frozenset[str]
     busy: frozenset[str]
@@ -48,9 +47,7 @@ def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
     before = _load_previous_orphans(host)
     if listing is None:
         return tuple(before.values())
-    known = (
-        _load_known_clusters()
-    )  # after the listing: what was made meanwhile is known by now
+    known = _load_known_clusters()  # after listing, to include concurrent creates
     now = _now(host).isoformat()
     return tuple(
         Orphan(
@@ -82,7 +79,7 @@ def remove_safe_orphans(
 ) -> tuple[Orphan, ...]:
     """Remove instances that were never started, and return the remaining orphans.
 
-    What ran once, and every volume, may hold data: a user removes it.
+    Volumes and instances that have run may hold data, so only a user removes them.
     """
     before = _now(host) - MIN_ORPHAN_AGE
     return tuple(
@@ -114,7 +111,7 @@ def _try_remove(orphan: Orphan, driver: Driver) -> bool:
 
 
 def _now(host: Host) -> datetime:
-    """All workers count an age by the same clock."""
+    """Return the database's time, so that all workers agree on ages."""
     return database_now(Host.objects.filter(pk=host.pk))
 
 

@@ -47,7 +47,7 @@ class OutdatedError(Exception):
 
 
 class DefinitionGuard:
-    """Compares the definition with the hosts each time a worker claims an operation."""
+    """Compares the definition with the hosts whenever an operation is claimed."""
 
     def __init__(self, operation: Operation) -> None:
         self._operation = operation
@@ -55,7 +55,7 @@ class DefinitionGuard:
         self._lock = threading.Lock()
 
     def check_step(self, step: Step) -> None:
-        """Before the first change on a host that did not answer earlier."""
+        """Check a host that did not respond earlier, before first changing it."""
         if step.kind not in _CHANGES_HOST:
             return
         host = step.host
@@ -95,7 +95,7 @@ class DefinitionGuard:
 
 
 def compare_with_hosts(inventory: Inventory) -> OutdatedDefinition | None:
-    """None if the definition is current, or if a host stops answering meanwhile."""
+    """Return the differences; None if there are none or a host stops responding."""
     cluster, spec = inventory.cluster, inventory.spec
     if not inventory.unrecorded and not _find_missing_voters(inventory):
         return None
@@ -124,7 +124,7 @@ def compare_with_hosts(inventory: Inventory) -> OutdatedDefinition | None:
 
 
 def _find_missing_voters(inventory: Inventory) -> list[MemberSpec]:
-    """Voters without an instance, except those that this panel began to remove."""
+    """Return voters without an instance, except those the panel began to remove."""
     present = {observed.member for _, observed in inventory.instances}
     leaving = StepRecord.objects.filter(
         operation__cluster=inventory.cluster, kind=StepKind.LEAVE_CLUSTER, fence__gt=0
@@ -144,7 +144,7 @@ def detect_outdated(
     observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> OutdatedDefinition | None:
-    """For the periodic check, which lists the hosts only when there is a reason."""
+    """Compare during a health check, listing the hosts only on suspicion."""
     instances = [i for host in observed.hosts.values() for i in host.instances.values()]
     expected = [m for m in spec.members if observed.hosts[m.host].facts.usable]
     stopped = Operation.objects.filter(
@@ -167,7 +167,7 @@ def store_adopted_ids(
     observed: ObservedCluster,
     reports: Mapping[str, MemberReport],
 ) -> bool:
-    """Complete the adoption of members that were down; whether IDs were stored."""
+    """Store the IDs of members that were down when adopted; return whether any."""
     pending = cluster.adopted.get("unidentified", ())
     answering = [
         member

@@ -1,4 +1,4 @@
-"""Long copies that end early when there is something better to do."""
+"""Interrupt long transfers on shutdown or for more urgent work."""
 
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -12,14 +12,14 @@ _POLL_SECONDS = 5.0
 
 
 class Interrupted(Exception):  # noqa: N818 (no error)
-    """The worker is to end, or somebody waits for something else."""
+    """The worker is stopping, or more urgent work is waiting."""
 
 
 class Interrupter:
-    """Asks every few seconds whether to go on, beside the work.
+    """Polls a stop condition every few seconds in a background thread.
 
-    Libraries take the pieces of a copy in threads of their own, which are to have
-    nothing to do with the database.
+    Libraries consume a transfer's chunks in their own threads, which must not use the
+    database.
     """
 
     def __init__(self, should_stop: Callable[[], bool]) -> None:
@@ -30,12 +30,12 @@ class Interrupter:
         return repeat_in_background(_POLL_SECONDS, self._poll)
 
     def check(self) -> None:
-        """Raise Interrupted if it is time to go."""
+        """Raise Interrupted if the stop condition was met."""
         if self._interrupted.is_set():
             raise Interrupted
 
     def wrap(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
-        """The same pieces, for as long as there is time."""
+        """Yield the chunks, checking for an interruption before each."""
         for chunk in chunks:
             self.check()
             yield chunk
@@ -44,6 +44,6 @@ class Interrupter:
         try:
             if self._should_stop():
                 self._interrupted.set()
-        except (OperationalError, InterfaceError):  # it may come back
+        except (OperationalError, InterfaceError):  # retry at the next poll
             connection.close()
         return not self._interrupted.is_set()

@@ -1,4 +1,4 @@
-"""Which places have work, and how a visit to one goes."""
+"""Schedule and run the sync of snapshots with backup destinations."""
 
 import logging
 from collections.abc import Callable, Iterator
@@ -31,16 +31,16 @@ from clusters.snapshots.places import SnapshotDestination
 log = logging.getLogger(__name__)
 
 LEASE = timedelta(seconds=60)
-# Somebody else may write there, or take something away.
+# Others may add or remove files at a destination.
 LIST_INTERVAL = timedelta(minutes=10)
-# One bad snapshot must not hold up the others; after this many the place is at fault.
+# One bad snapshot must not block the rest; after this many, blame the destination.
 _MAX_FAILED_COPIES = 3
 _MAX_FAILURE_COUNT = 10_000  # the column is a small integer
 _MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
 
 
 def get_due_destinations() -> tuple[int, ...]:
-    """Places that somebody should go to now."""
+    """Return the IDs of the destinations that need a sync now."""
     now = timezone.now()
     free = (
         destination
@@ -71,7 +71,10 @@ def _is_due(destination: Place, now: datetime) -> bool:
 
 
 def _may_fetch(destination: Place, now: datetime) -> bool:
-    """A restore does not wait out a long pause: a full place can still be read."""
+    """Return whether a download may skip the backoff.
+
+    A restore should not wait it out: a full destination can still be read.
+    """
     if destination.failures == 0 or destination.looked_at is None:
         return True
     return (
@@ -81,7 +84,6 @@ def _may_fetch(destination: Place, now: datetime) -> bool:
 
 
 def _is_listing_stale(destination: Place) -> bool:
-    """What the panel knows of it."""
     return (
         destination.listed_at is None
         or destination.listed_at < timezone.now() - LIST_INTERVAL
@@ -91,7 +93,7 @@ def _is_listing_stale(destination: Place) -> bool:
 def acquire_destination(
     destination_id: int, owner: str, reservation: str = ""
 ) -> Place | None:
-    """Take the lease of a place; None if it was removed or somebody else has it."""
+    """Lease a destination; return None if it was removed or is already leased."""
     destination = Place.objects.filter(pk=destination_id).first()
     if destination is None:
         return None
@@ -108,9 +110,9 @@ def sync_destination(
     should_stop: Callable[[], bool],
     reservation: str = "",
 ) -> None:
-    """Do what is to be done at one place, unless somebody is there.
+    """Sync one destination, unless another process is already doing so.
 
-    It ends early when `must_go()`; what was begun is then begun again.
+    Ends early once `should_stop()` is true; an interrupted transfer restarts later.
     """
     owner = current_owner()
     destination = acquire_destination(destination_id, owner, reservation)
@@ -139,7 +141,7 @@ def sync_destination(
 def _sync_with_fallback(
     destination: Place, catalog: SnapshotCatalog, should_stop: Callable[[], bool]
 ) -> None:
-    """If the server lacks a feature, try once more without upload checksums."""
+    """Sync; if the server lacks a feature, retry without upload checksums."""
     try:
         _Sync(destination, catalog, should_stop).run()
     except BackendError as error:
@@ -150,10 +152,10 @@ def _sync_with_fallback(
 
 
 class _Sync:
-    """Downloads first, then the index, deletions, pins and uploads.
+    """One sync: downloads first, then the index, deletions, pins and uploads.
 
-    A part that fails does not stop the next; the first error is raised in the end. An
-    earlier failure stays on the place until a copy has arrived or all work is done.
+    A failed part does not stop the next; the first error is raised at the end. An
+    earlier failure stays on the destination until a copy succeeds or all work is done.
     """
 
     def __init__(
@@ -183,7 +185,7 @@ class _Sync:
                     SnapshotCopier(
                         destination, files, self._shelf, interrupter
                     ).download(copy.snapshot)
-        # Whoever waits for a snapshot comes first, also during an upload.
+        # A newly requested download interrupts even a running upload.
         newly_wanted = pending_downloads(destination).exclude(
             pk__in=[copy.pk for copy in wanted]
         )
@@ -217,7 +219,7 @@ class _Sync:
                 self._copy(copier, row)
 
     def _next_round(self) -> list[Snapshot]:
-        """Each cluster's newest missing snapshot, the smallest first."""
+        """Return each cluster's newest missing snapshot, smallest first."""
         newest: dict[str, Snapshot] = {}
         for row in (
             pending_uploads(self._destination)
@@ -234,7 +236,7 @@ class _Sync:
             has_arrived = copier.upload(row)
         except BackendError as error:
             self._record(error)
-            if error.code != "snapshot_damaged":  # not the fault of the place
+            if error.code != "snapshot_damaged":  # not the destination's fault
                 self._failed_copies += 1
             has_arrived = False
         if not has_arrived:
@@ -254,7 +256,7 @@ class _Sync:
             self._record(error)
 
     def _record(self, error: BackendError) -> None:
-        """Show the first error at once: the rest of the visit may take hours."""
+        """Store the first error at once: the rest of the sync may take hours."""
         if error.code == UNSUPPORTED and not self._destination.rejects_checksums:
             raise error
         if not self._errors:
@@ -282,7 +284,7 @@ def _open(destination: Place) -> SnapshotDestination:
     )
     is_known = PlaceCopy.objects.filter(place=destination).exists()
     identity = files.initialize(secrets.passphrase, is_known=is_known)
-    if identity != secrets.identity:  # from now on it opens the copies
+    if identity != secrets.identity:  # it decrypts the copies from now on
         destination.seal_secrets(replace(secrets, identity=identity, passphrase=""))
         sealed = destination.sealed_secrets
         _update_destination(
@@ -312,7 +314,7 @@ def _record_success(destination: Place) -> None:
 
 
 def _record_failure(destination: Place, error: BackendError) -> None:
-    """Why it failed; the next try comes after a pause that grows."""
+    """Store the error and schedule the next try with exponential backoff."""
     backoff = min(_MIN_BACKOFF * 2 ** min(destination.failures, 10), _MAX_BACKOFF)
     _update_destination(
         destination,

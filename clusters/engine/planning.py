@@ -24,13 +24,13 @@ from clusters.models import Cluster, StepRecord
 
 
 class _DefinitionChangedError(Exception):
-    """The definition is not the one that the plan was made for."""
+    """The definition changed while the plan was being computed."""
 
 
 def freeze_plan(journal: Journal) -> None:
-    """Look, plan, and write the plan down; later slices only read it.
+    """Inspect the hosts, then compute and store the plan for later slices.
 
-    When the definition changes meanwhile, all of it is done again.
+    Starts over if the definition changes meanwhile.
     """
     operation = journal.operation
     if operation.cluster is None and "spec" in operation.request:
@@ -53,7 +53,7 @@ def _freeze(journal: Journal) -> None:
     requested = operation.cluster.to_spec()
     backends = wiring.build_backends(requested)
     if operation.rules.rollback:
-        with suppress(BackendError):  # the check of the host says it
+        with suppress(BackendError):  # the host check reports it
             requested = reallocate_new_member_ports(
                 journal, operation.cluster, requested, backends
             )
@@ -83,7 +83,7 @@ def _freeze(journal: Journal) -> None:
 
 
 def _freeze_without_cluster(journal: Journal, requested: ClusterSpec) -> None:
-    """What is of no cluster says itself where it takes place."""
+    """Freeze the plan of an operation whose request carries its own spec."""
     rules, request = journal.operation.rules, journal.operation.request
     spec = rules.target(requested, request)
     observed = inspect_hosts(spec, wiring.build_backends(spec))
@@ -109,7 +109,7 @@ def _store_plan(
 def _allocate_resources(
     journal: Journal, cluster: Cluster, observed: ObservedCluster, backends: Backends
 ) -> ClusterSpec:
-    """The definition with its own token, and with free ports and a free subnet.
+    """Return the spec with a fresh token, free ports and a free subnet.
 
     If an engine becomes unreachable meanwhile, the check of its host reports it.
     """
@@ -124,7 +124,7 @@ def _allocate_resources(
 
 
 def has_no_instances(observed: ObservedCluster) -> bool:
-    """Nothing of it is there yet, and every host answered."""
+    """Return whether every host responded and has no instance of the cluster."""
     return all(
         host.facts.usable and not host.instances for host in observed.hosts.values()
     )
@@ -133,7 +133,7 @@ def has_no_instances(observed: ObservedCluster) -> bool:
 def serialize_plan(
     spec: ClusterSpec, observed: ObservedCluster, plan: Plan
 ) -> dict[str, Any]:
-    """The plan as it is kept: definition, pinned images, identities and steps."""
+    """Return the plan as stored: spec, pinned images, IDs and steps."""
     return {
         "spec": spec.as_json(),
         "images": get_pinned_images(observed),
@@ -147,7 +147,7 @@ def serialize_plan(
 
 
 def get_pinned_images(observed: ObservedCluster) -> dict[str, str]:
-    """The images that are there, by host."""
+    """Return the pinned references of the images present, by host."""
     hosts = observed.hosts.values()
     images = {host.name: host.image.pinned for host in hosts if host.image}
     dns_images = (host.dns_image or host.old_dns_image for host in hosts)

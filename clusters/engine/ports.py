@@ -1,4 +1,4 @@
-"""Replace ports that were taken by another program before the plan is frozen."""
+"""Before a plan is frozen, replace ports that another program has taken."""
 
 from dataclasses import replace
 
@@ -21,9 +21,9 @@ _MAX_ATTEMPTS = 20
 def reallocate_busy_ports(
     journal: Journal, cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
-    """The definition, moved to free ports where the panel had chosen taken ones.
+    """Return the spec with busy panel-chosen ports replaced by free ones.
 
-    Named ports stay: when they are in use, the check of the host says so.
+    Ports that a user chose stay; the host check reports them if they are in use.
     """
     request = ClusterRequest.from_json(journal.operation.request)
     if not can_reallocate_ports(request):
@@ -34,7 +34,7 @@ def reallocate_busy_ports(
             break
         try:
             _save_ports(journal, cluster, moved)
-        except IntegrityError:  # a create lent one of these ports just now
+        except IntegrityError:  # a concurrent create took one of them
             continue
         return moved
     return spec
@@ -43,7 +43,7 @@ def reallocate_busy_ports(
 def reallocate_new_member_ports(
     journal: Journal, cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
-    """The same for members that are to join."""
+    """Return the spec with the busy ports of joining members replaced."""
     for member in [m for m in spec.peers if m.waits_to_join and not m.counts]:
         free = _find_free_pair(spec, member, cluster, backends)
         if free != (member.client_port, member.peer_port):
@@ -74,7 +74,7 @@ def _find_free_pair(
 def _move_to_free_ports(
     spec: ClusterSpec, request: ClusterRequest, cluster: Cluster, backends: Backends
 ) -> ClusterSpec:
-    """The definition on ports that nobody uses; as it is when there are none."""
+    """Return the spec on unused ports, or unchanged if there are none."""
     moved = spec
     taken: dict[str, set[int]] = {}
     for _ in range(_MAX_ATTEMPTS):
@@ -103,7 +103,7 @@ def _find_busy_ports(spec: ClusterSpec, backends: Backends) -> dict[str, set[int
 
 
 def get_ports_of_other_clusters(host: str, cluster: Cluster) -> set[int]:
-    """The ports of a host that other clusters have."""
+    """Return the ports of a host that are leased to other clusters."""
     others = PortLease.objects.filter(host__name=host).exclude(member__cluster=cluster)
     return set(others.values_list("port", flat=True))
 
@@ -115,8 +115,8 @@ def _save_ports(
     first: MemberSpec | None = None,
 ) -> None:
     def body() -> None:
-        # A create that lends ports of these hosts holds their rows: without waiting
-        # here, it would wait for a port of ours and we for its row.
+        # A create locks these hosts before it allocates ports. Lock them first here
+        # too, or the two would deadlock.
         rows = Host.objects.filter(name__in=spec.hosts).order_by("pk")
         hosts = {host.name: host for host in rows.select_for_update()}
         PortLease.objects.filter(member__cluster=cluster).delete()

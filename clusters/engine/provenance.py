@@ -1,11 +1,11 @@
-"""Tell whether the database has a record of an instance or a volume.
+"""Detect instances and volumes of which the database has no record.
 
-Each is labelled with the operation that created it, and the journal records a step
+Each is labeled with the operation that created it, and the journal records a step
 before the step runs. One without a record was therefore created after the backup that
 this database comes from, or by a copy of this panel.
 
-Read the host first and the database second, so that a running operation's own
-instances are always recorded.
+Read the host first and the database second, so that a running operation's own instances
+are always recorded.
 """
 
 import uuid
@@ -20,7 +20,7 @@ from clusters.models.operation import OperationState
 
 
 def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> set[str]:
-    """The IDs of those that no recorded operation created and no user adopted."""
+    """Return the IDs of objects that no known operation created or user adopted."""
     adopted = cluster.adopted.get("objects", ())
     creators = {
         observed.id: creator
@@ -44,7 +44,10 @@ def get_creator_id(observed: ObservedObject) -> uuid.UUID | None:
 
 
 def _has_created(operation: Operation | None, observed: ObservedObject) -> bool:
-    """An operation that was active in the backup may have continued after it."""
+    """Return whether the journal shows that the operation created the object.
+
+    An operation that was active in the backup may have continued after it.
+    """
     if operation is None:
         return False
     if operation.state == OperationState.SUCCEEDED or not isinstance(
@@ -54,7 +57,7 @@ def _has_created(operation: Operation | None, observed: ObservedObject) -> bool:
     steps = StepRecord.objects.filter(
         operation=operation, target=observed.member, fence__gt=0
     )
-    # Taking one member back recreates it in rollback steps that are then deleted.
+    # A single-member rollback recreates it in steps that are then deleted.
     if operation.kind in select_kinds(
         lambda r: bool(r.rollback and r.rollback.turn_target)
     ):

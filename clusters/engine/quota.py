@@ -13,7 +13,7 @@ _DEFRAGMENTED = 0.98
 def propose_quota(
     cluster: Cluster, space: SpaceUsage | None, revision: int
 ) -> int | None:
-    """None unless the database is nearly full of current keys.
+    """Return a larger quota if current keys nearly fill the database, else None.
 
     Old revisions count as in use, so this is only known while no key has changed since
     the panel's last compaction.

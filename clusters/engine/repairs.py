@@ -21,7 +21,7 @@ _START_STEPS = (StepKind.START_MEMBER, StepKind.START_PROXY)
 
 @dataclass(frozen=True, slots=True)
 class MemberExit:
-    """How one member had ended, and its last lines."""
+    """A description of a member's exit, and its last log lines."""
 
     member: str
     description: Text
@@ -40,7 +40,7 @@ def collect_exits(
     observed: ObservedCluster,
     names: Collection[str],
 ) -> tuple[MemberExit, ...]:
-    """Of the members that are brought back, by the look that was just kept."""
+    """Return the exits of the members to restart, from the latest observation."""
     rows = Observation.objects.filter(member__cluster=cluster)
     facts = dict(rows.values_list("member__name", "facts"))
     return tuple(
@@ -55,7 +55,7 @@ def collect_exits(
 
 
 def format_exits(exits: Collection[MemberExit]) -> Text:
-    """All of them in one text."""
+    """Join the exit descriptions into one text."""
     text = NOTHING
     for member_exit in exits:
         text = (
@@ -67,7 +67,7 @@ def format_exits(exits: Collection[MemberExit]) -> Text:
 
 
 def collect_exit_evidence(exits: Collection[MemberExit]) -> list[str]:
-    """Their last lines, with their names where there are several."""
+    """Return the last log lines, headed by member name if there are several."""
     return [
         line
         for member_exit in exits
@@ -76,7 +76,7 @@ def collect_exit_evidence(exits: Collection[MemberExit]) -> list[str]:
 
 
 def summarize_repair(operation: Operation) -> Text:
-    """Who is back, and how it had ended."""
+    """Describe which members are back, and how they had stopped."""
     done = StepRecord.objects.filter(operation=operation, state=StepState.SUCCEEDED)
     done = done.order_by("seq")
     serving = done.filter(kind__in=_AWAIT_STEPS).values_list("target", flat=True)
@@ -119,7 +119,7 @@ def _describe_exit(
         )
     if instance.state != RunState.EXITED:
         return say("{member} was not started.", member=member.name)
-    # What was read in its log says more.
+    # Prefer the diagnosis from its log, which says more.
     from_log = Text.from_json(facts["why"]) if facts.get("evidence") else NOTHING
     return _format_exit(member.name, instance, from_log or describe_exit(instance))
 

@@ -20,7 +20,7 @@ _RESTORED_TERM = 1
 
 
 def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
-    """Whether the restored members had a leader, or can still elect one.
+    """Return whether the restored members had a leader or can still elect one.
 
     A rollback would then discard acknowledged writes and lower the revision.
     """
@@ -41,9 +41,11 @@ def may_have_served(operation: Operation, planned: ClusterSpec) -> bool:
 
 
 def commit_if_started(operation: Operation) -> None:
-    """For a restore that ends without a rollback, after an internal error or repeated
-    crashes: store the volumes that its members were started on. Otherwise a repair or
-    a retry would return to the old ones."""
+    """Store the restored volumes in the definition if members started on them.
+
+    For a restore that ends without a rollback, after an internal error or repeated
+    crashes. Otherwise a repair or a retry would return to the old volumes.
+    """
     record = operation.steps.filter(
         kind=StepKind.COMMIT_DATA, state__in=OPEN_STEP_STATES
     ).first()
@@ -58,7 +60,7 @@ def commit_if_started(operation: Operation) -> None:
 
 
 def _had_leader(spec: ClusterSpec, member: MemberSpec, backends: Backends) -> bool:
-    """True as well if that cannot be ruled out."""
+    """Return whether the member's WAL shows a leader, or cannot rule one out."""
     host = inspect_host(spec, member.host, backends)
     volume = host.volumes.get(spec.volume(member))
     if volume is None or host.image is None:

@@ -28,14 +28,14 @@ DATABASE_PAUSE = 1.0
 
 
 def advance_operation(operation_id: uuid.UUID) -> bool:
-    """Go on with one operation; False when somebody else has it or it must wait.
+    """Run an operation for one slice; False if it is claimed or not due.
 
-    It waits for another process when this one is asked to end.
+    A process that is shutting down leaves the operation to another one.
     """
     operation = Operation.objects.filter(pk=operation_id).first()
     if operation is None or shutdown.is_stop_requested():
         return False
-    release_if_abandoned(operation)  # its message came again, before the sweep
+    release_if_abandoned(operation)  # a redelivery may come before the sweep
     with LivenessLock() as liveness:
         owner, lease = current_owner(), wiring.get_lease_duration()
         crashed = not is_alive(operation.owner)

@@ -34,7 +34,7 @@ _COLLECT_TIMEOUT = 0.25
 _MAX_POLL_SECONDS = 0.1
 _POLL_BACKOFF_FACTOR = 0.02
 
-# Before anything is touched.
+# These steps run before anything is changed.
 NON_MUTATING_STEPS = {
     StepKind.CHECK_HOST,
     StepKind.CHECK_DISCOVERY,
@@ -80,7 +80,9 @@ class StepRunner:
                 self.stopping.set()
 
     def _rejoin_networks(self) -> None:
-        """Whoever joined the members' network may have been another container."""
+        """Redo the network joins of earlier claims, which another container may have
+        run.
+        """
         for record in self.records:
             is_done = record.state == StepState.SUCCEEDED
             by_this_claim = record.fence == self.journal.operation.fence
@@ -96,7 +98,7 @@ class StepRunner:
             self._apply_result(record)
 
     def _apply_result(self, record: StepRecord) -> None:
-        """Later steps work with what a service chose, and with members that joined."""
+        """Update the spec with a step's result: a discovery URL, or a joined member."""
         if record.kind == StepKind.PREPARE_DISCOVERY:
             operation = self.journal.operation
             self.spec = apply_issued_url(operation, self.spec, record.result)
@@ -104,7 +106,7 @@ class StepRunner:
             self.spec = apply_step(self.spec, record.to_step(), record.result)
 
     def _run_round(self, pool: ThreadPoolExecutor) -> bool:
-        """One round; False when this slice is over."""
+        """Run one round; return False when this slice is over."""
         self._check_stop_conditions()
         if self.stopping.is_set() and not self.running:
             return self._transition()
@@ -130,7 +132,9 @@ class StepRunner:
             self.stopping.set()
 
     def _handle_user_requests(self, requests: UserRequests) -> None:
-        """Stop at the next step, or where every member is there."""
+        """Stop at the next step boundary, or between two members of a rolling
+        change.
+        """
         operation = self.journal.operation
         if requests.roll_back_member or (requests.cancel and operation.can_cancel):
             self.stopping.set()
@@ -143,7 +147,7 @@ class StepRunner:
             self.journal.write([log_lines.too_late_to_cancel()])
 
     def _transition(self) -> bool:
-        """Nothing runs, and steps have failed, are to be stopped, or are all done."""
+        """Decide what follows once steps have failed, been stopped or all finished."""
         is_complete = self.failure is None and not self._open_records()
         continues = endings.apply_next_move(
             self.journal, self.failure, self.reports, is_complete=is_complete
@@ -172,7 +176,7 @@ class StepRunner:
             self.running[pool.submit(self._attempt, record)] = record
 
     def _touches(self, record: StepRecord) -> bool:
-        """An image that is only pulled changes nothing about a cluster that serves."""
+        """Return whether a step changes the cluster; a pull does only in a create."""
         is_pull = record.kind == StepKind.PULL_IMAGE
         harmless = is_pull and not self.journal.operation.rules.rolls_back
         return not harmless and record.kind not in NON_MUTATING_STEPS
@@ -240,7 +244,7 @@ class StepRunner:
     def _set_progress(
         self, record: StepRecord, numbers: Mapping[str, int | str]
     ) -> None:
-        record.progress = dict(numbers)  # written by the next look at what runs
+        record.progress = dict(numbers)  # stored by the next `_collect`
 
     def _collect(self) -> None:
         finished, _ = wait(
@@ -257,11 +261,11 @@ class StepRunner:
                 if line := self._apply_outcome(record, outcome):
                     updated.append(record)
                     lines.append(line)
-        finally:  # what others did is written down whatever became of one
+        finally:  # record the other results even if one raised
             self._record(updated, lines)
 
     def _record(self, updated: list[StepRecord], lines: list[LogLine]) -> None:
-        """One transaction for all that ended while the last one was written."""
+        """Store all newly finished steps in one transaction."""
         if updated:
             self.journal.record(updated, lines)
         for record in updated:
@@ -293,7 +297,7 @@ class StepRunner:
         return now - (record.started_at or now)
 
     def _apply_outcome(self, record: StepRecord, outcome: Outcome) -> LogLine | None:
-        """Change the record as the outcome says; the line to write with it."""
+        """Update the record from the outcome and return its log line, if any."""
         if isinstance(outcome, NotYet):
             return self._schedule_retry(record, outcome)
         record.finished_at = self.journal.now()

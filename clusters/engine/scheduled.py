@@ -1,4 +1,4 @@
-"""Snapshots that the panel takes by itself, and those that it restores on trial."""
+"""Start scheduled snapshots and their daily verification by a test restore."""
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
@@ -19,17 +19,17 @@ from clusters.models.operation import (
     Via,
 )
 
-# What was done by itself is no history; but somebody may be reading it just now.
+# Automatic runs are dropped from the history, after a delay in case one is being read.
 _HISTORY_LIFETIME = timedelta(minutes=10)
 _RETRY_AFTER_FAILURE = timedelta(hours=1)
-# Somebody has seen it, and knows.
+# A user has acknowledged the failure.
 _RETRY_AFTER_DISMISSAL = timedelta(days=1)
 _RETRY_AFTER_PREEMPTION = timedelta(minutes=1)
 _VERIFY_INTERVAL = timedelta(days=1)
 
 
 def start_due_snapshots() -> int:
-    """Begin those that are due; how many."""
+    """Start the snapshots that are due and return their count."""
     now = timezone.now()
     automatic = Operation.objects.filter(kind__in=READ_ONLY_KINDS, via=Via.PANEL)
     automatic.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
@@ -43,7 +43,7 @@ def start_due_snapshots() -> int:
 
 
 def start_due_verification() -> int:
-    """Begin one trial at a time: each starts a member of its own for a moment."""
+    """Start at most one verification at a time: each briefly runs its own etcd."""
     if Operation.objects.filter(
         kind=OperationKind.PROVE, state__in=ACTIVE_STATES
     ).exists():
@@ -66,7 +66,7 @@ def _schedules() -> list[SnapshotSchedule]:
 
 
 def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
-    """The first one only when there was time to write something."""
+    """Return whether a snapshot is due; the first is one interval after creation."""
     cluster = schedule.cluster
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
     last = snapshots.aggregate(at=Max("taken_at"))["at"] or cluster.created_at
@@ -76,7 +76,7 @@ def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
 
 
 def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
-    """The newest snapshot, if none was proven for a day."""
+    """Return the newest local snapshot, unless one was verified within a day."""
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     if snapshots.filter(proven_at__gt=now - _VERIFY_INTERVAL).exists():
         return None
@@ -84,7 +84,7 @@ def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None
 
 
 def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:
-    """One that did not succeed is not repeated immediately."""
+    """Return whether the retry delay since the last attempt has passed."""
     latest = Operation.objects.filter(cluster=cluster, kind=kind).first()
     return latest is None or (
         latest.is_over and now - latest.created_at >= _get_retry_delay(latest)
@@ -98,7 +98,10 @@ def _get_retry_delay(latest: Operation) -> timedelta:
 
 
 def _is_serving(cluster: Cluster) -> bool:
-    """One that is down is news already, and its last snapshots are what counts."""
+    """Return whether the cluster serves.
+
+    A down cluster is already reported, and its existing snapshots are what matters.
+    """
     observation = getattr(cluster, "observation", None)
     return observation is not None and bool(observation.facts.get("serving"))
 
@@ -106,13 +109,13 @@ def _is_serving(cluster: Cluster) -> bool:
 def _start_operation(
     cluster: Cluster, kind: OperationKind, request: Mapping[str, Any], reason: Text
 ) -> bool:
-    """Also while its repair is paused: a snapshot changes nothing about it."""
+    """Start the operation even if repair is paused: it changes no member."""
     earlier = Operation.objects.filter(
         cluster=cluster, kind=kind, via=Via.PANEL, state__in=FAILED_STATES
     )
     try:
         with transaction.atomic():
-            earlier.delete()  # one failure is told once, not every hour
+            earlier.delete()  # report a failure once, not every hour
             operation = Operation.open_for(
                 cluster,
                 kind,
@@ -121,6 +124,6 @@ def _start_operation(
                 via=Via.PANEL,
             )
             Event.first(operation, LogLine(code=f"{kind}_due", text=reason))
-    except IntegrityError:  # somebody changes the cluster just now
+    except IntegrityError:  # another operation is active
         return False
     return True

@@ -1,4 +1,4 @@
-"""The snapshots of the panel: the files, and the table that follows them."""
+"""Snapshot catalog: the files in the snapshot folder and their database index."""
 
 import logging
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -29,14 +29,14 @@ log = logging.getLogger(__name__)
 
 
 class SnapshotCatalog:
-    """All of them, for the steps of operations and for the regular look."""
+    """The panel's snapshots, used by operation steps and periodic maintenance."""
 
     def __init__(self, folder: SnapshotFolder, max_bytes: int) -> None:
         self.folder = folder
         self.max_bytes = max_bytes
 
     def is_usable(self, *, writing: bool = True) -> bool:
-        """Whether this process has the panel's snapshot folder; logs why not."""
+        """Return whether this process has the panel's snapshot folder; log if not."""
         try:
             require_folder(self.folder.root, writing=writing)
         except BackendError as error:
@@ -47,7 +47,7 @@ class SnapshotCatalog:
     def available_bytes(
         self, cluster_name: str, reason: SnapshotReason = SnapshotReason.SCHEDULED
     ) -> int:
-        """What the next one of a cluster may have of all that snapshots may have."""
+        """Return the bytes that the disk cap leaves for a cluster's next snapshot."""
         return get_available_bytes(
             self.cluster_uuid(cluster_name), self.max_bytes, reason
         )
@@ -56,9 +56,9 @@ class SnapshotCatalog:
         return str(Cluster.objects.values_list("pk", flat=True).get(name=name))
 
     def find_by_operation(self, operation: str, cluster_name: str) -> Manifest | None:
-        """What an operation has finished, whichever worker did it.
+        """Return the snapshot that an operation has finished, on any worker.
 
-        Nobody else writes for this cluster while it runs.
+        Nothing else writes snapshots of this cluster while the operation runs.
         """
         require_folder(self.folder.root)
         self._remove_partial_files(idle=self.cluster_uuid(cluster_name))
@@ -89,7 +89,7 @@ class SnapshotCatalog:
         return self.folder.save(numbered, chunks, guard, complete)
 
     def _next_sequence(self, manifest: Manifest) -> int:
-        """Rows count too: their files may be at a destination only."""
+        """Return the key's next sequence number, counting remote-only snapshots too."""
         prefix = manifest.key.rpartition("-r")[0] + "-r"
         rows = Snapshot.objects.filter(key__startswith=prefix)
         keys = self.folder.keys() | set(rows.values_list("key", flat=True))
@@ -101,8 +101,10 @@ class SnapshotCatalog:
         return max((int(s) + 1 if s.isdecimal() else 1 for s in suffixes), default=0)
 
     def request_download(self, key: str) -> Text | None:
-        """Have one brought that is only at another place, and say how that goes; None
-        when it is nowhere."""
+        """Request a remote-only snapshot and return the download's status.
+
+        Returns None if no destination has it.
+        """
         require_folder(self.folder.root)
         remote = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
         destinations = list(Place.objects.filter(copies__snapshot__in=remote))
@@ -118,7 +120,7 @@ class SnapshotCatalog:
         return say("The snapshot is being copied to the panel's disk.")
 
     def record_verification(self, key: str, verification: Mapping[str, Any]) -> None:
-        """Keep what came of a trial beside the snapshot, and in the table."""
+        """Store a verification result in the manifest and in the database."""
         self._update_manifest(key, proof=verification)
 
     @transaction.atomic
@@ -150,7 +152,10 @@ class SnapshotCatalog:
         self._apply_pending_changes()
 
     def _read_protections(self) -> None:
-        """The manifest wins over a row, which may come from an older database."""
+        """Load pins and key-drop protections from the manifests.
+
+        A manifest wins over its row, which may come from an older database.
+        """
         rows = Snapshot.objects.filter(is_here=True, is_settled=True, pinned=False)
         for key, dropped_at in rows.values_list("key", "manifest__keys_dropped_at"):
             found = self.folder.protections(key)
@@ -161,7 +166,7 @@ class SnapshotCatalog:
                     self._update_manifest(key)
 
     def _record_key_drops(self, clusters: SnapshotsByCluster) -> None:
-        """The protection must outlast the later snapshot that revealed the drop."""
+        """Store key-drop protections, which must outlast the revealing snapshot."""
         for snapshots in clusters.values():
             drops = key_drops(snapshots)
             for one in snapshots:
@@ -170,7 +175,7 @@ class SnapshotCatalog:
 
     @transaction.atomic
     def _record_key_drop(self, key: str, at: float) -> None:
-        """The row keeps the protection even if the manifest cannot be written."""
+        """Store one protection; the row keeps it even if the manifest write fails."""
         rows = Snapshot.objects.filter(key=key)
         if row := rows.select_for_update().first():
             rows.update(manifest=row.manifest | {"keys_dropped_at": at})
@@ -178,9 +183,9 @@ class SnapshotCatalog:
                 self._update_manifest(key, keys_dropped_at=at)
 
     def index(self) -> None:
-        """Let the table say what the folder has.
+        """Update the database index to match the folder.
 
-        The rows are read first: what is finished meanwhile is found, not forgotten.
+        Rows are read first, so a snapshot finished meanwhile is not marked as missing.
         """
         require_folder(self.folder.root, writing=False)
         rows = Snapshot.objects.order_by()
@@ -188,7 +193,7 @@ class SnapshotCatalog:
         on_disk = self.folder.keys()
         self._mark_missing({key for key, is_here in known.items() if is_here} - on_disk)
         remote = {key for key, is_here in known.items() if not is_here}
-        for key in remote & on_disk:  # unless it is on its way out
+        for key in remote & on_disk:  # unless it is being evicted
             rows.filter(key=key, is_settled=True).update(
                 is_here=True, wanted_here=False
             )
@@ -199,7 +204,7 @@ class SnapshotCatalog:
         Snapshot.objects.bulk_create(new, ignore_conflicts=True)
 
     def _mark_missing(self, gone: Collection[str]) -> None:
-        """Files that somebody took away may still be at another place."""
+        """Mark files as missing locally; drop rows that have no copy either."""
         for key in gone:
             Snapshot.objects.filter(key=key).update(is_here=False)
         without_files = Snapshot.objects.filter(
@@ -208,7 +213,7 @@ class SnapshotCatalog:
         without_files.delete()
 
     def _apply_pending_changes(self) -> None:
-        """Deletions come first: writing a pin needs free space."""
+        """Apply pending deletions, then pins: writing a pin needs free space."""
         pending = Snapshot.objects.filter(is_settled=False)
         for row in sorted(pending, key=lambda row: row.deleted_at is None):
             with _logging_failure(row.key):
@@ -253,7 +258,7 @@ class SnapshotCatalog:
 
 @contextmanager
 def _logging_failure(key: str) -> Iterator[None]:
-    """One unwritable snapshot must not stop the backups of every cluster."""
+    """Log errors, so that one unwritable snapshot does not stop all backups."""
     try:
         yield
     except BackendError as error:

@@ -1,6 +1,6 @@
-"""Whether this worker process was asked to stop: it then starts nothing new.
+"""Graceful shutdown: a worker process that was asked to stop starts nothing new.
 
-The operation is released at its next border, and another worker continues it.
+Its operation is released at the next step boundary for another worker to continue.
 """
 
 from collections.abc import Callable, Iterator
@@ -16,7 +16,7 @@ def set_stop_check(should_stop: Callable[[], bool]) -> None:
 
 @contextmanager
 def extra_stop_check(should_stop: Callable[[], bool]) -> Iterator[None]:
-    """The same for as long as the block lasts, beside who asks already."""
+    """Register an additional stop check for the duration of the block."""
     _stop_checks.append(should_stop)
     try:
         yield

@@ -1,4 +1,4 @@
-"""Why a running member does not answer: its port is taken, or it is frozen."""
+"""Diagnose an unresponsive member: its port is taken, or it is frozen."""
 
 from typing import Any
 

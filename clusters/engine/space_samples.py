@@ -1,4 +1,4 @@
-"""Keep how the database of a cluster grows, in few rows."""
+"""Record the growth of a cluster's database as downsampled history."""
 
 import uuid
 from collections.abc import Mapping

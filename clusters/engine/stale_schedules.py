@@ -16,7 +16,10 @@ _FILE = "SCHEDULES"
 
 
 def mark_stale_schedules(root: Path) -> None:
-    """Schedules are read last, so one that is saved meanwhile does not look stale."""
+    """Flag schedules that are older than the version in the snapshot folder.
+
+    Schedules are read last, so one that is saved meanwhile does not look stale.
+    """
     stored = read_json(root / _FILE)
     recorded = {c: entry for c, entry in stored.items() if _is_entry(entry)}
     versions: dict[str, float] = {c: entry["version"] for c, entry in recorded.items()}

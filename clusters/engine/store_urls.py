@@ -1,4 +1,4 @@
-"""How the panel itself reaches the places where members meet."""
+"""Resolve the URLs at which the panel itself reaches discovery stores."""
 
 from clusters.core.addresses import origin_of, parse_url
 from clusters.core.meeting import DiscoveryConfig
@@ -7,9 +7,9 @@ from clusters.drivers.base import NetworkDriver
 
 
 def resolve_store_url(candidate: StoreCandidate, driver: NetworkDriver | None) -> str:
-    """The URL at which this process reaches a store of this panel.
+    """Return the URL at which this process reaches a registered store.
 
-    A panel inside a container dials containers by name, not by published ports.
+    A panel inside a container connects to containers by name, not by published port.
     """
     address = parse_url(candidate.panel_url)
     if driver is None or address is None:
@@ -21,9 +21,9 @@ def resolve_store_url(candidate: StoreCandidate, driver: NetworkDriver | None) -
 def resolve_unregistered_store_url(
     discovery_config: DiscoveryConfig, network: str, driver: NetworkDriver | None
 ) -> str:
-    """The same for a store that this panel does not know.
+    """Return the URL of a store that is not registered with this panel.
 
-    Members dial it by the name of a container; the panel, by that container's address.
+    Members connect by container name; the panel uses that container's address.
     """
     url = parse_url(discovery_config.url)
     if url is None or driver is None or not network or "." in url.host:

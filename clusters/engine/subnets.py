@@ -1,4 +1,4 @@
-"""Replace a subnet that the engine already uses before the plan is frozen."""
+"""Before a plan is frozen, replace a subnet that Docker already uses."""
 
 from dataclasses import replace
 
@@ -15,17 +15,17 @@ from clusters.models.operation import ACTIVE_STATES
 def reallocate_subnet(
     cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ClusterSpec:
-    """The definition on a subnet that is free on its host.
+    """Return the spec with a subnet that is free on its host.
 
-    One that a person named stays, and so do the addresses of a zone that a person
-    keeps: the check says so when they are taken.
+    A subnet that a user chose stays, as do the addresses of a user-managed zone; the
+    preflight check reports conflicts.
     """
     if spec.ticket.dns != DnsKind.MANAGED or _is_user_chosen(cluster):
         return spec
     driver = networks_of(backends.drivers[spec.hosts[0]])
     network = driver.find_network(spec.network_name)
     if network is not None and network.belongs_to(backends.installation, spec.name):
-        return spec  # by an attempt before, with these addresses
+        return spec  # an earlier attempt created it with this subnet
     taken = driver.subnets()
     other_clusters = Cluster.objects.exclude(pk=cluster.pk).exclude(ticket={})
     others = [t["subnet"] for t in other_clusters.values_list("ticket", flat=True)]

@@ -1,8 +1,7 @@
-"""Find waiting and abandoned work, and members that need a repair; safe to run in
-parallel.
+"""The periodic sweep for pending or abandoned work and needed repairs.
 
-The sweep alone is enough for correctness. The messages to the workers only make it
-faster.
+Safe to run in parallel. The sweep alone is enough for correctness; task messages only
+make things faster.
 """
 
 import logging
@@ -52,7 +51,7 @@ REENQUEUE_AFTER = timedelta(seconds=2)
 OVERDUE = timedelta(seconds=30)
 # A repair that did not help is not repeated immediately.
 REPAIR_COOLDOWN = timedelta(seconds=30)
-# Less than the time between two looks at a cluster.
+# Shorter than the interval between two health checks of a cluster.
 ENGINE_GRACE_PERIOD = timedelta(seconds=4)
 REPAIR_WINDOW = timedelta(minutes=10)
 # For checks outside the health monitor, which normally claims a cluster in this time.
@@ -69,7 +68,7 @@ class Checked(NamedTuple):
 
 
 def enqueue_due_operations(enqueue: Enqueue) -> int:
-    """Free what dead owners held and ring for all that waits; how many were rung."""
+    """Release dead workers' operations, enqueue all due ones, return the count."""
     if not release_abandoned_operations():
         return 0
     count = 0
@@ -84,7 +83,7 @@ def enqueue_due_operations(enqueue: Enqueue) -> int:
 
 
 def get_pending_checks() -> tuple[uuid.UUID, ...]:
-    """Checks whose bell was lost or whose worker died."""
+    """Return the checks whose task message was lost or whose worker died."""
     late = Q(state=CheckState.QUEUED, created_at__lt=Now() - REENQUEUE_AFTER)
     abandoned = Q(state=CheckState.RUNNING, lease_until__lt=Now())
     rows = Check.objects.filter(late | abandoned, expires_at__gt=Now())
@@ -92,13 +91,13 @@ def get_pending_checks() -> tuple[uuid.UUID, ...]:
 
 
 def get_pending_tokens() -> tuple[uuid.UUID, ...]:
-    """Tokens whose bell was lost; whoever asked may have gone, and asks again."""
+    """Return the requested tokens whose task message was lost."""
     late = Q(state=TokenState.ASKED, created_at__lt=Now() - REENQUEUE_AFTER)
     return tuple(DiscoveryToken.objects.filter(late).values_list("pk", flat=True)[:20])
 
 
 def is_overdue() -> bool:
-    """Whether the hosts were not looked at for long; everybody's looks count."""
+    """Return whether no worker has checked any host recently."""
     observations = Observation.objects.filter(host__isnull=False)
     recent = observations.filter(seen_at__gt=Now() - OVERDUE)
     return Host.objects.exists() and not recent.exists()
@@ -205,11 +204,10 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
 def _find_members_to_restart(
     cluster: Cluster, spec: ClusterSpec, observed: ObservedCluster
 ) -> set[str]:
-    """The names of members to restart; those in containers only when seen stopped
-    twice.
+    """Return the members to restart; containers must be observed stopped twice.
 
-    An engine that shuts down stops its containers while it still answers, and would
-    keep down what is started in between.
+    An engine that shuts down stops its containers while it still responds, and would
+    keep down any that are started in between.
     """
     missing = {member.name for member in restartable_members(spec, observed)}
     if not spec.capabilities.restarts_members:

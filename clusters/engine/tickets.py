@@ -1,4 +1,4 @@
-"""The life of a discovery token in an operation: choose it, use it, close it."""
+"""The lifecycle of a discovery token in an operation: choose, claim, release."""
 
 import uuid
 from collections.abc import Mapping
@@ -25,14 +25,14 @@ from clusters.models import (
 from clusters.models.discovery_token import TokenState
 from clusters.models.operation import OperationState
 
-# A token of the public service is deleted there after so long (DISC_MINAGE).
+# The public service deletes a token after this long (DISC_MINAGE).
 PUBLIC_LIFETIME = timedelta(hours=12)
 
 
 def with_fresh_token(spec: ClusterSpec) -> ClusterSpec:
-    """The definition with a token of this attempt.
+    """Return the spec with a new token for this attempt.
 
-    A token that a person brought stays; the public service chooses its own later.
+    A user-provided token stays; the public service issues its own later.
     """
     panel_chooses = spec.bootstrap in BY_REGISTRY
     panel_chooses &= spec.bootstrap != BootstrapMode.DISCOVERY_PUBLIC
@@ -45,7 +45,7 @@ def with_fresh_token(spec: ClusterSpec) -> ClusterSpec:
 def save_discovery_config(
     operation: Operation, before: ClusterSpec, spec: ClusterSpec
 ) -> None:
-    """Write down what a create settled: token, subnet and addresses."""
+    """Store the token, subnet and addresses that a create has chosen."""
     if not operation.rules.rolls_back:
         return
     if spec.ticket != before.ticket:
@@ -61,7 +61,7 @@ def save_discovery_config(
 def apply_issued_url(
     operation: Operation, spec: ClusterSpec, result: Mapping[str, Any]
 ) -> ClusterSpec:
-    """The definition with the URL that a service gave, also where it is kept."""
+    """Store the URL that a service issued, and return the spec with it."""
     url = result.get("url", "")
     if not url or spec.ticket.url == url:
         return spec
@@ -72,12 +72,12 @@ def apply_issued_url(
 
 
 def get_token_address(spec: ClusterSpec) -> str:
-    """What makes a token known: the whole URL, or the token of v3."""
+    """Return the token's identifier: the full URL, or the bare token for v3."""
     return spec.ticket.url or spec.ticket.token
 
 
 def claim_token(operation: Operation, spec: ClusterSpec) -> None:
-    """Mark the token as this operation's, unless it is used up."""
+    """Mark the token as in use by this operation, unless it is spent."""
     is_public = spec.bootstrap == BootstrapMode.DISCOVERY_PUBLIC
     claim = {
         "state": TokenState.IN_USE,
@@ -103,14 +103,14 @@ def claim_token(operation: Operation, spec: ClusterSpec) -> None:
 
 
 def find_previous_use(spec: ClusterSpec) -> DiscoveryToken | None:
-    """Who had the token of a definition before, if it is not free any more."""
+    """Return the row of the spec's token if that token is no longer available."""
     rows = DiscoveryToken.objects.filter(address=get_token_address(spec) or None)
     own_claim = Q(state=TokenState.IN_USE, cluster_name=spec.name)
     return rows.exclude(Q(state=TokenState.FRESH) | own_claim).first()
 
 
 def record_cluster_registrations(spec: ClusterSpec, observed: ObservedToken) -> None:
-    """Keep who has registered, for the pages of tokens."""
+    """Store the registrations of a cluster's token, for the token pages."""
     token = DiscoveryToken.objects.filter(
         address=get_token_address(spec) or None
     ).first()
@@ -119,7 +119,7 @@ def record_cluster_registrations(spec: ClusterSpec, observed: ObservedToken) -> 
 
 
 def record_token_registrations(token: DiscoveryToken, observed: ObservedToken) -> None:
-    """The same; a token that was given to a script is used from now on."""
+    """Store a token's registrations; any registration marks a fresh token as used."""
     registrations = [
         {
             "member_id": registered.member_id,
@@ -135,8 +135,7 @@ def record_token_registrations(token: DiscoveryToken, observed: ObservedToken) -
 
 
 def release_token(operation: Operation, ended: str) -> None:
-    """End the use of a token after an attempt: it is marked as used or revoked and
-    never offered again.
+    """Mark the token as used or revoked after an attempt, so it is never reused.
 
     A user's own token that was not used stays available.
     """

@@ -1,5 +1,4 @@
-"""Create the discovery tokens that scripts request, and delete the keys of revoked
-ones."""
+"""Create requested discovery tokens, and delete the keys of revoked ones."""
 
 import uuid
 from contextlib import suppress
@@ -15,7 +14,7 @@ from clusters.models.discovery_token import TokenState
 
 
 def process_token(token_id: uuid.UUID) -> None:
-    """Do what the state of a token requires; repeating it is harmless."""
+    """Create or delete a token's keys according to its state. Idempotent."""
     rows = DiscoveryToken.objects.select_related("store__cluster")
     token = rows.filter(pk=token_id).first()
     if token is None or token.store is None:
@@ -27,7 +26,7 @@ def process_token(token_id: uuid.UUID) -> None:
 
 
 def _create_token(token: DiscoveryToken, store: Store) -> None:
-    """The key depends only on the token, so a second worker writes the same one."""
+    """Write the token to the store; a second worker would write the same key."""
     key = token.pk.hex
     address = key
     if store.protocol == StoreProtocol.V2:
@@ -60,7 +59,7 @@ def _delete_keys(token: DiscoveryToken, store: Store) -> None:
 
 
 def _get_external_url(store: Store, reached_as: str) -> str:
-    """The URL of a store for members outside the panel.
+    """Return the URL of a store for members outside the panel.
 
     It uses the published port and, if the store listens on all addresses, the hostname
     by which the client reached the panel.
@@ -74,6 +73,6 @@ def _get_external_url(store: Store, reached_as: str) -> str:
 
 
 def _finish_request(token: DiscoveryToken, **changes: object) -> bool:
-    """False when the token is no longer requested."""
+    """Update a pending token; return False if it is no longer pending."""
     pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
     return pending.update(**changes) > 0

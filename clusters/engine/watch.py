@@ -1,4 +1,4 @@
-"""Observe hosts and clusters, and store the result."""
+"""Run health checks on hosts and clusters, and store the observations."""
 
 import logging
 import zlib
@@ -92,7 +92,7 @@ def observe_host(
 ) -> HostFacts:
     """Check whether a host is usable, find its orphans, and store the result."""
     if host.engine_id and not host.members.exists():
-        host.engine_id = ""  # nothing of ours is there: any engine will do
+        host.engine_id = ""  # no members there: accept any engine
     driver = wiring.driver_for(host)
     installation = Installation.mark()
     with network_call():
@@ -111,7 +111,7 @@ def observe_host(
 
 
 def _store_engine_id(host: Host, facts: HostFacts) -> None:
-    """From now on no other engine is spoken to, unless a person accepts it."""
+    """Pin the host to this engine; another one must be accepted by a user."""
     if facts.engine_id and facts.engine_id != host.engine_id:
         Host.objects.filter(pk=host.pk).update(engine_id=facts.engine_id)
 
@@ -195,7 +195,7 @@ def evaluate(
             observations.append(_proxy(row, spec, observed, driver, is_proxy=is_proxy))
             continue
         if member.waits_to_join and not member.counts:
-            continue  # there is nothing of it yet, or nothing any more
+            continue  # not created yet, or already removed
         report = verified.reports[row.name]
         status = _status(spec, member, observed, report)
         facts = _member_facts(spec, member, observed, verified.reports)
@@ -230,7 +230,7 @@ def instance_signature(observed: ObservedCluster) -> int:
 
 
 def _stopped_by_user_facts(row: Member) -> dict[str, Any]:
-    """What is said of a member that a person has stopped, instead of how it ended."""
+    """Return the facts of a member stopped by a user, in place of a diagnosis."""
     when = row.stopped_at.strftime("%Y-%m-%d %H:%M") if row.stopped_at else ""
     reason = say(
         "Stopped by {who} ({when} UTC). The panel will not restart the member until a "
@@ -249,7 +249,7 @@ def _proxy(
     *,
     is_proxy: bool | None,
 ) -> Observation:
-    """A proxy is no part of the quorum, so it says nothing of the cluster's state."""
+    """Observe a proxy, which is outside the quorum and the cluster's health."""
     member = spec.member(row.name)
     unreachable = MemberReport(endpoint=spec.endpoint(member), reachable=False)
     status = (
@@ -345,7 +345,7 @@ def _member_facts(
 
 
 def _exit_code(instance: ObservedInstance | None) -> int | None:
-    """Engines tell a code of what runs, too: that of nothing yet."""
+    """Return the exit code only after an exit; Docker reports one while running."""
     has_ended = instance is not None and instance.state == RunState.EXITED
     return instance.exit_code if instance is not None and has_ended else None
 
@@ -429,7 +429,7 @@ def _store_cluster_health(
         ),
         "outdated": stale.as_json() if stale else None,
     }
-    if stale and stale.unrecorded:  # nobody changed it by hand
+    if stale and stale.unrecorded:  # not a manual change
         facts |= {
             "drift": [],
             "by_hand": _serialize_external_changes(MembershipDrift()),
@@ -469,7 +469,7 @@ def _next_version(cluster: Cluster, spec: ClusterSpec, verified: CheckedReports)
 
 
 def _serialize_external_changes(found: MembershipDrift) -> dict[str, Any]:
-    """Whom somebody has added or removed, as an operation needs it that aligns them."""
+    """List externally added or removed members, for an align operation."""
     unknown_members = [
         {"id": as_hex(m.id), "name": m.name, "url": next(iter(m.peer_urls), "")}
         for m in found.unknown
@@ -478,7 +478,7 @@ def _serialize_external_changes(found: MembershipDrift) -> dict[str, Any]:
 
 
 def _revision(verified: CheckedReports) -> int:
-    """The highest, for one may be behind. That of another cluster says nothing."""
+    """Return the highest reported revision; 0 if the cluster ID is unexpected."""
     revisions = [
         report.revision for report in verified.reports.values() if report.serves
     ]
@@ -486,5 +486,5 @@ def _revision(verified: CheckedReports) -> int:
 
 
 def _restarts_automatically(cluster: Cluster) -> bool:
-    """As the sweep does it: not with hands off, nor what never was whole."""
+    """Return whether the sweep restarts members: formed, and repair not paused."""
     return not cluster.hands_off and has_formed(cluster)

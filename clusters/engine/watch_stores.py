@@ -18,7 +18,7 @@ from clusters.models.discovery_token import TokenState
 
 # How long a token is observed after members began to use it.
 REGISTRATION_WINDOW = timedelta(days=1)
-# Tokens whose registrations are read again at each look at a store.
+# The most tokens whose registrations are read in one check of a store.
 _MAX_TOKENS = 50
 _UNUSABLE_CODES = frozenset(
     {IssueCode.FOREIGN_PROCESS, IssueCode.NO_SPACE, IssueCode.CORRUPT}
@@ -26,7 +26,7 @@ _UNUSABLE_CODES = frozenset(
 
 
 def observe_store(store_id: int) -> None:
-    """One store, and who has registered under its tokens meanwhile."""
+    """Check one store and refresh the registrations of its tokens."""
     store = Store.objects.select_related("cluster").filter(pk=store_id).first()
     if store is None:
         return
@@ -55,8 +55,10 @@ def _facts(observed: ObservedStore) -> dict[str, Any]:
 
 
 def _get_cluster_problem(store: Store) -> dict[str, Any]:
-    """Something may answer at a store of the panel's own that is not that store, or
-    takes no tokens; whoever looks at its cluster knows."""
+    """Return the problem, if any, that a managed store's cluster check found.
+
+    A foreign process may answer on its port, or it may not accept writes.
+    """
     observation = getattr(store.cluster, "observation", None)
     facts = observation.facts if observation else {}
     if facts.get("code") not in _UNUSABLE_CODES:
@@ -77,7 +79,7 @@ def _error_facts(error: BackendError) -> dict[str, Any]:
 
 
 def _refresh_registrations(store: Store) -> None:
-    """Tokens that were given to scripts are used without the panel being told."""
+    """Poll registrations: scripts use their tokens without telling the panel."""
     waits = Q(state__in=(TokenState.FRESH, TokenState.IN_USE))
     # Members that a script starts come one after another.
     recently_used = Q(

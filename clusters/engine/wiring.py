@@ -1,4 +1,4 @@
-"""The one place that chooses implementations and reads settings."""
+"""Build the engine's backends: the only module that picks them or reads settings."""
 
 import functools
 import os
@@ -60,7 +60,7 @@ from clusters.snapshots.folder import SnapshotFolder
 
 
 class _DriverKey(NamedTuple):
-    """What a driver is made for."""
+    """The host settings by which drivers are cached."""
 
     name: str
     address: str
@@ -69,17 +69,17 @@ class _DriverKey(NamedTuple):
 
 
 def get_lease_duration() -> timedelta:
-    """How long a claim lasts without a heartbeat."""
+    """Return how long a claim lasts without a heartbeat."""
     return timedelta(seconds=settings.PANEL_LEASE_SECONDS)
 
 
 def get_thread_count() -> int:
-    """How many steps of one operation run side by side."""
+    """Return how many steps of one operation run in parallel."""
     return int(settings.PANEL_WORKER_THREADS)
 
 
 def driver_for(host: Host) -> Driver:
-    """The driver of a host; each process has its own, for channels do not fork."""
+    """Return a host's driver, cached per process: channels do not survive a fork."""
     key = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
     return _driver(os.getpid(), host.kind, key)
 
@@ -89,18 +89,18 @@ def repository_of(host: Host) -> str:
 
 
 def get_release_store() -> ReleaseCache:
-    """Those that the panel fetched for its process hosts."""
+    """Return the etcd releases that the panel downloaded for process hosts."""
     return ReleaseCache(Path(settings.PANEL_HOME), settings.PANEL_ETCD_RELEASES)
 
 
 def get_snapshot_catalog() -> SnapshotCatalog:
-    """All snapshots that the panel has on its own disk."""
+    """Return the catalog of the snapshots on the panel's disk."""
     folder = SnapshotFolder(Path(settings.PANEL_HOME) / FOLDER)
     return SnapshotCatalog(folder, settings.PANEL_SNAPSHOTS_GB * 1024**3)
 
 
 def build_backends(spec: ClusterSpec) -> Backends:
-    """Everything outside that one cluster needs; old data may be elsewhere."""
+    """Build a cluster's backends, including hosts that only hold its old data."""
     names = {*spec.hosts, *(old.host for old in spec.old_data)}
     hosts = Host.objects.select_related("observation").filter(name__in=names)
     found = {host.name: host for host in hosts}
@@ -142,8 +142,10 @@ def connection_for(
 
 
 def _get_credentials(cluster_name: str) -> EtcdLogin | None:
-    """None as well when the key to it is lost: that is told where it is needed, and all
-    else goes on."""
+    """Return the cluster's credentials; None if unset or undecryptable.
+
+    A lost key is reported where credentials are needed; everything else continues.
+    """
     rows = Cluster.objects.filter(name=cluster_name).exclude(sealed_login="")
     try:
         return decrypt_login(rows.values_list("sealed_login", flat=True).first() or "")
@@ -152,7 +154,7 @@ def _get_credentials(cluster_name: str) -> EtcdLogin | None:
 
 
 def registry_of(store: Store) -> WritableRegistry:
-    """A discovery store, as the panel reaches it."""
+    """Return the panel's client for a discovery store."""
     candidate = store.to_offer()
     return _store(candidate, store.access, fake=candidate.host_kind == HostKind.MEMORY)
 
@@ -163,8 +165,8 @@ def _build_discovery_context(
     rows = Store.objects.select_related("cluster")
     store = rows.filter(name=spec.ticket.store).first() if spec.ticket.store else None
     candidate = store.to_offer() if store else None
-    # A lost key must not keep a cluster from being watched or deleted; whoever dials
-    # the store is told.
+    # A lost key must not block monitoring or deleting a cluster; it is reported when
+    # the store is opened.
     access = store.access if store and not store.lost_key else ANONYMOUS_ACCESS
     fake = spec.host_kind == HostKind.MEMORY
     first = drivers.get(spec.hosts[0])
@@ -205,7 +207,7 @@ def _discovery(
 
 
 def _driver_of(candidate: StoreCandidate) -> NetworkDriver | None:
-    """The driver of a managed store in a container, whose name the panel may dial."""
+    """Return the driver of a managed store in a container, to resolve its name."""
     if candidate.host_kind is None or not candidate.host_kind.capabilities.networks:
         return None
     host = Host.objects.filter(name=candidate.host).first()

@@ -1,1 +1,1 @@
-"""The wire: everything that speaks to etcd itself."""
+"""Clients for etcd's gRPC and HTTP APIs, and a reader for its WAL."""

@@ -1,20 +1,20 @@
-"""The data in the messages of a snapshot, read without a stub.
+"""Fast extraction of the data from etcd's snapshot stream messages.
 
-etcd sends 32 KiB a message, so of 300 MB there are 9,000. To make objects of them costs
-a fifth of the processor time of the copy.
+etcd sends 32 KiB per message, so 300 MB takes 9,000 messages. Building protobuf objects
+for them would cost a fifth of the copy's CPU time.
 """
 
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 
 SNAPSHOT_METHOD = "/etcdserverpb.Maintenance/Snapshot"
-# Its field number in SnapshotResponse, and how fields lie on the wire.
+# The blob's field number in SnapshotResponse, and the protobuf wire types.
 _BLOB_FIELD = 3
 _VARINT, _BYTES = 0, 2
 
 
 def extract_blob(message: bytes) -> bytes:
-    """Empty if there is none: the message may only tell how much is left."""
+    """Return the message's data, or b"" if it only reports the remaining size."""
     offset = 0
     while offset < len(message):
         tag, offset = _read_varint(message, offset)
@@ -33,7 +33,7 @@ def extract_blob(message: bytes) -> bytes:
 
 
 def _read_varint(message: bytes, offset: int) -> tuple[int, int]:
-    """In groups of 7 bits, the smallest first; and where the next thing begins."""
+    """Return a protobuf varint and the offset after it."""
     value = shift = 0
     while offset < len(message):
         group = message[offset]

@@ -1,6 +1,6 @@
-"""What a TLS connection trusts: a given CA, the machine's CAs, or any certificate.
+"""TLS trust for etcd connections: a given CA, the system's CAs, or any server.
 
-gRPC can neither use the machine's CAs nor skip verification, so both are emulated with
+gRPC can neither use the system's CAs nor skip verification, so both are emulated with
 explicit certificates.
 """
 
@@ -8,7 +8,7 @@ import socket
 import ssl
 from pathlib import Path
 
-# Where systems keep their roots when OpenSSL itself does not say so.
+# Common locations of the CA bundle, in case OpenSSL reports none.
 _CA_BUNDLES = (
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -18,7 +18,7 @@ _CA_BUNDLES = (
 
 
 def system_roots() -> str:
-    """The machine's own authorities; empty: those that gRPC brings along."""
+    """Return the system's CA bundle, or "" to use the CAs that ship with gRPC."""
     default_file = ssl.get_default_verify_paths().cafile
     for path in map(Path, filter(None, (default_file, *_CA_BUNDLES))):
         if path.is_file():
@@ -27,7 +27,7 @@ def system_roots() -> str:
 
 
 def fetch_server_identity(host: str, port: int, seconds: float) -> tuple[str, str]:
-    """The certificate that the server shows now, and one name that stands in it."""
+    """Return the server's current certificate and one name that it contains."""
     text = _fetch_certificate(host, port, seconds, _unverified_context())
     pinned = _unverified_context()
     pinned.load_verify_locations(cadata=text)
@@ -43,7 +43,7 @@ def fetch_server_identity(host: str, port: int, seconds: float) -> tuple[str, st
 
 
 def speaks_tls(host: str, port: int, seconds: float) -> bool:
-    """Whether a TLS connection comes about, with whomever; never raises."""
+    """Return whether an unverified TLS handshake succeeds; never raises."""
     try:
         return bool(_fetch_certificate(host, port, seconds, _unverified_context()))
     except (OSError, ValueError):

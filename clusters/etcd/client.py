@@ -1,8 +1,8 @@
-"""Ask a member for its status, one linearizable read and its member list.
+"""Member probe: status, one linearizable read and the member list.
 
-Each short call has its own deadline: while there is no leader, a long call would wait
-for seconds, whereas repeated short ones succeed as soon as there is one. gRPC is loaded
-at the first probe, so that web processes never load it.
+Each call is short and has its own deadline: without a leader a long call would wait for
+seconds, whereas repeated short ones succeed as soon as there is one. gRPC is loaded at
+the first probe, so web processes never load it.
 """
 
 import re
@@ -29,15 +29,16 @@ from clusters.etcd.no_answer import (
 )
 from clusters.etcd.open_doors import probe_unauthenticated
 
-# What etcdctl's own health check reads; whether the key exists does not matter.
+# The key that etcdctl's health check reads; it need not exist.
 _READ_KEY = b"health"
-# A part of what is left goes to the read, so that a list is still had without quorum.
+# The read gets only part of the remaining time, so members can be listed without
+# quorum.
 _READ_SHARE = 0.7
-# For what a member tells everybody, after a login took all the time in vain.
+# Time for the unauthenticated probe after authentication has used up the timeout.
 _UNAUTHENTICATED_SECONDS = 0.3
-# Without an ID when etcd cannot say whose it is; 3.7 writes two blanks between.
+# The ID is missing if etcd does not know the member; 3.7 separates with two spaces.
 _ALARM = re.compile(r"(?:memberID:(\d+)\s+)?\balarm:(\w+)")
-# Of Status, which the stubs do not name.
+# The quota's field number in the Status response, which the stubs lack.
 _QUOTA_FIELD = 12
 
 
@@ -47,10 +48,10 @@ def probe(
     login: EtcdLogin | None = None,
     trust: Trust | None = None,
 ) -> MemberReport:
-    """What the member at HOST:PORT says of itself, within about `timeout` seconds.
+    """Return the status of the member at HOST:PORT within about `timeout` seconds.
 
-    Never raises. A member that still bootstraps holds its port but answers nothing:
-    the call waits for it, and is answered in the moment it begins to serve.
+    Never raises. A bootstrapping member holds its port but does not respond; the call
+    waits and succeeds as soon as the member starts serving.
     """
     address = _parse_endpoint(endpoint)
     if address is None:
@@ -97,7 +98,7 @@ def _query_member(
     request = etcdrpc.StatusRequest()
     seconds = seconds_left(deadline)
     status = client.maintenancestub.Status(request, timeout=seconds)
-    if _auth_required(client):  # hashing the password must not use up the read's time
+    if _auth_required(client):  # password hashing must not cost the read its time
         deadline = time.monotonic() + seconds
     read_error, revision = _linearizable_read(client, status, deadline)
     is_unauthenticated, message = _is_unauthenticated(client, read_error), read_error
@@ -132,8 +133,7 @@ def _query_member(
 
 
 def _is_unauthenticated(client: Any, message: str) -> bool:
-    """Whether the login is missing, is refused, or got no answer, as without a
-    quorum."""
+    """Return whether credentials are missing, rejected or timed out (no quorum)."""
     return is_auth_required(message) or (
         _auth_required(client) and not client.entrance.is_open
     )
@@ -153,14 +153,14 @@ def _fall_back_to_http(
 
 
 def parse_alarms(errors: Iterable[str]) -> tuple[tuple[str, ...], tuple[int, ...]]:
-    """The names of alarms, and the IDs of members that are corrupt."""
+    """Return the alarm names and the IDs of corrupt members."""
     found = dict.fromkeys(match for error in errors for match in _ALARM.findall(error))
     names = tuple(dict.fromkeys(name for _, name in found))
     return names, tuple(int(i or 0) for i, name in found if name == "CORRUPT")
 
 
 def _parse_quota(status: Any) -> int:
-    """0 before 3.6; below 0 there is none."""
+    """Return the quota: 0 before etcd 3.6, negative if it is disabled."""
     from google.protobuf.unknown_fields import UnknownFieldSet
 
     fields = {field.field_number: field.data for field in UnknownFieldSet(status)}
@@ -169,15 +169,15 @@ def _parse_quota(status: Any) -> int:
 
 
 def _linearizable_read(client: Any, status: Any, deadline: float) -> tuple[str, int]:
-    """Why no linearizable read was answered, empty when one was; and the revision.
+    """Return the read's error ("" on success) and the revision.
 
-    That of Status may be an old one: who has just started still reads its log.
+    The revision in Status can be stale while a newly started member replays its log.
     """
     from clusters.etcd.compat import etcdrpc, grpc
 
     status_revision = status.header.revision
     if not status.leader:
-        if client.entrance:  # 3.4 tells its status to everybody, and nothing else
+        if client.entrance:  # 3.4 serves only Status without credentials
             with suppress(grpc.RpcError):
                 serializable_read(client, seconds_left(deadline))
         return NO_LEADER, status_revision
@@ -187,15 +187,14 @@ def _linearizable_read(client: Any, status: Any, deadline: float) -> tuple[str, 
             request, timeout=seconds_left(deadline) * _READ_SHARE
         )
     except grpc.RpcError as error:
-        # Who may not read was told so by a quorum: etcdctl counts it as healthy too.
+        # A denied read still proves a quorum; etcdctl also counts it as healthy.
         denied = error.code() is grpc.StatusCode.PERMISSION_DENIED
         return "" if denied else summarize_error(error), status_revision
     return "", response.header.revision
 
 
 def serializable_read(client: Any, seconds: float) -> None:
-    """A short read that needs no quorum, by which a client learns whether a login is
-    wanted."""
+    """Make a read that needs no quorum, to detect if credentials are required."""
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.RangeRequest(key=_READ_KEY, count_only=True, serializable=True)
@@ -205,7 +204,7 @@ def serializable_read(client: Any, seconds: float) -> None:
 def _list_members(
     client: Any, *, linearizable: bool, deadline: float
 ) -> tuple[ListedMember, ...]:
-    """The member list; without a quorum, as far as this member knows it."""
+    """Return the member list; without a quorum, this member's local view of it."""
     from clusters.etcd.compat import etcdrpc, grpc
 
     request = etcdrpc.MemberListRequest(linearizable=linearizable)
@@ -219,7 +218,7 @@ def _list_members(
 
 
 def parse_member_list(response: Any) -> tuple[ListedMember, ...]:
-    """What a MemberList answers."""
+    """Convert a MemberList response."""
     return tuple(
         ListedMember(
             id=member.ID,

@@ -14,7 +14,7 @@ import sys
 from types import SimpleNamespace
 from typing import Any
 
-# gRPC writes to stderr of its own accord; whatever matters comes back as an error.
+# Silence gRPC's logging to stderr; everything relevant is raised as an error.
 os.environ.setdefault("GRPC_VERBOSITY", "NONE")
 
 import aetcd.rpc as etcdrpc
@@ -32,19 +32,19 @@ if etcd3.etcdrpc is not etcdrpc:
     raise ImportError("etcd3 was imported before clusters.etcd.compat")
 
 
-# Each client dials for itself: shared connections would share their back-off too, and a
-# member that has just started would count as away for a second.
+# Each client has its own connection. Shared connections would share their backoff too,
+# so a member that has just started would appear unreachable for a second.
 _CHANNEL_OPTIONS = (
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.enable_http_proxy", 0),
     ("grpc.max_receive_message_length", 64 * 1024**2),
-    # A stream is read by who waits for it, not by another thread that wakes it.
+    # Read a stream in the calling thread instead of a helper thread.
     ("SingleThreadedUnaryStream", 1),
 )
 
 
 class _Client(etcd3.Etcd3Client):  # type: ignore[misc]  # the package has no types
-    """Takes the texts of certificates, where the original takes names of files."""
+    """An etcd3 client that takes PEM texts instead of certificate file names."""
 
     def _get_secure_creds(
         self, ca_cert: str, cert_key: str | None = None, cert_cert: str | None = None
@@ -56,9 +56,9 @@ class _Client(etcd3.Etcd3Client):  # type: ignore[misc]  # the package has no ty
 def open_client(
     host: str, port: int, timeout: float, trust: Trust | None = None
 ) -> Any:
-    """A client of one member; every call through it ends after `timeout` seconds.
+    """Return a client for one member, with `timeout` seconds for every call.
 
-    Without `trust` it speaks plain HTTP/2.
+    Without `tls_config` it uses plain HTTP/2.
     """
     options: list[tuple[str, Any]] = list(_CHANNEL_OPTIONS)
     if trust is None:

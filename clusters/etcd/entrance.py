@@ -1,11 +1,11 @@
-"""Ask members whose cluster has its own authentication on (`etcdctl auth enable`).
+"""gRPC auth interceptor for clusters with `etcdctl auth enable`.
 
-Importing it loads gRPC, as `compat` does: import it where a call is made.
+Like `compat`, this module loads gRPC, so import it where a call is made.
 
-Each call goes without a login first, and again with one only where that is refused. So
-the panel follows when somebody turns authentication on or off, at the price of one more
-question. A login costs the member some 60 ms of its processor and an entry in its log,
-so what it gave for it is kept for the next client.
+Each call is tried without credentials first, and repeated with them only if it is
+rejected. At the cost of one extra request, the panel thus adapts when authentication is
+turned on or off. Authenticating costs the member about 60 ms of CPU and a log entry, so
+tokens are cached for later clients.
 """
 
 import time
@@ -27,9 +27,9 @@ from clusters.etcd.logins import (
 )
 
 _MAX_TOKENS = 1000
-# A busy member needs a second for a login; without a quorum it never answers one.
+# A busy member takes a second to authenticate; without a quorum it never responds.
 _LOGIN_SECONDS = (1.5, 5.0)
-# A read that takes longer may be one that waits in vain: it is asked anew.
+# A slower read may be hanging on a stale token, so it is retried.
 _CACHED_TOKEN_READ_SECONDS = 5.0
 _REQUIRED_ROLE = "root"
 _READS = ("Range", "HashKV", "Status", "MemberList")
@@ -39,7 +39,7 @@ _STUBS = {
     "leasestub": "LeaseStub",
     "maintenancestub": "MaintenanceStub",
 }
-# What logins were answered with, in this process.
+# This process's auth tokens, by endpoint and credentials.
 _tokens: dict[tuple[str, EtcdLogin], str] = {}
 
 
@@ -50,10 +50,10 @@ def open_member(
     login: EtcdLogin | None,
     trust: Trust | None = None,
 ) -> Any:
-    """A client of one member (compat.open_client) that logs in where that is wanted.
+    """Return a member client (compat.open_client) that authenticates on demand.
 
-    Its `interceptor` tells what became of that; without a login it is None. `entered` is
-    the channel for calls without a stub.
+    Its `auth_interceptor` holds the authentication state, and is None without
+    credentials. `auth_channel` is the channel for calls that have no stub.
     """
     client = open_client(host, port, timeout, trust)
     client.entrance, client.entered = None, client.channel
@@ -70,9 +70,10 @@ class AuthInterceptor(
     grpc.UnaryUnaryClientInterceptor,  # type: ignore[misc]  # the package has no types
     grpc.UnaryStreamClientInterceptor,  # type: ignore[misc]
 ):
-    """The login of one client.
+    """Adds an auth token to one client's calls when the member requires it.
 
-    `is_auth_required`: a call was refused without it. `is_open`: the last one was let in.
+    `is_wanted`: a call was rejected for lack of credentials. `is_open`: the last
+    authenticated call succeeded.
     """
 
     def __init__(self, channel: Any, endpoint: str, login: EtcdLogin) -> None:
@@ -90,7 +91,7 @@ class AuthInterceptor(
             return call
         self.is_wanted, self.is_open = True, False
         if cached_token := _tokens.get(self._key):
-            # One from before a restore is not refused: the call waits in vain.
+            # A token from before a restore is not rejected; the call just hangs.
             is_read = details.method.rpartition("/")[2] in _READS
             seconds = seconds_left(deadline)
             if is_read:
@@ -110,14 +111,17 @@ class AuthInterceptor(
     def intercept_unary_stream(
         self, continuation: Any, details: Any, request: Any
     ) -> Any:
-        """A stream is refused at its first message, so an ordinary call comes before
-        it and finds out whether a login is wanted."""
+        """Add the token to a stream if an earlier unary call needed one.
+
+        A stream is rejected only at its first message, so callers make a unary call
+        first.
+        """
         if self.is_open:
             details = _with_token(details, _tokens.get(self._key, ""), details.timeout)
         return continuation(details, request)
 
     def _is_token_stale(self, call: Any, *, is_read: bool) -> bool:
-        """Whether the member has forgotten the login; then one logs in anew."""
+        """Drop a rejected or timed-out token; return whether to retry the call."""
         timed_out = call.code() is grpc.StatusCode.DEADLINE_EXCEEDED
         is_rejected = any(
             message in _error_message(call) for message in STALE_TOKEN_MESSAGES
@@ -141,7 +145,7 @@ class AuthInterceptor(
 def try_login(
     endpoint: str, login: EtcdLogin, seconds: float, trust: Trust | None = None
 ) -> None:
-    """BackendError unless the member takes the login and it may do everything."""
+    """Raise BackendError unless the credentials are valid and have the root role."""
     host, _, port = endpoint.rpartition(":")
     client = open_client(host, int(port), seconds, trust)
     try:
@@ -191,5 +195,5 @@ def _with_token(details: Any, token: str, seconds: float | None) -> Any:
 
 
 def _error_message(call: Any) -> str:
-    """Of a call that was answered there are none."""
+    """Return a call's error message, or "" if it succeeded."""
     return str(call.details() or "")

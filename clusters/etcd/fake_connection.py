@@ -78,7 +78,7 @@ class FakeConnection(Connection):
 
 
 class PretendedMembership:
-    """The member list of a pretended cluster."""
+    """The member list of a fake cluster."""
 
     def __init__(self, socket_path: str, endpoint: str) -> None:
         self._socket_path = socket_path
@@ -110,7 +110,7 @@ class PretendedMembership:
 
 
 class PretendedMaintenance:
-    """The database of a pretended member."""
+    """Maintenance calls for a fake member."""
 
     def __init__(self, socket_path: str, endpoint: str) -> None:
         self._socket_path = socket_path
@@ -149,7 +149,7 @@ class PretendedMaintenance:
 
 
 class PretendedSnapshots:
-    """The database of a pretended member, which is small."""
+    """Snapshot calls for a fake member, whose database is small."""
 
     def __init__(self, socket_path: str, endpoint: str) -> None:
         self._socket_path = socket_path

@@ -46,7 +46,9 @@ UnreachableErrorFactory = Callable[[Text], Unavailable]
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlainResponse:
-    """What came back, about `timestamp`. A body that `is_truncated` was longer than is read."""
+    """What came back, about `timestamp`. A body that `is_truncated` was longer than is
+    read.
+    """
 
     status: int
     headers: Mapping[str, str]
@@ -78,8 +80,10 @@ class PlainResponse:
 
     @property
     def clock_ahead(self) -> float | None:
-        """By how much its clock is ahead; it says only whole seconds, so half of one
-        is added. None when it says nothing."""
+        """Seconds by which the server's clock is ahead, or None without a valid Date.
+
+        The header has whole seconds only, so half a second is added.
+        """
         try:
             server_time = parsedate_to_datetime(self.headers["Date"]).timestamp()
         except (KeyError, ValueError, OverflowError):
@@ -87,7 +91,7 @@ class PlainResponse:
         return round(server_time + 0.5 - self.timestamp, 1)
 
     def json(self) -> dict[str, Any]:
-        """The object that the body is; empty when it is none."""
+        """Return the body as a JSON object, or an empty dict if it is not one."""
         try:
             found = json.loads(self.body)
         except (ValueError, RecursionError):

@@ -1,7 +1,7 @@
-"""Keys of an etcd that others run: with TLS, with a login, at one of several endpoints.
+"""Key-value client for an external etcd, with TLS, credentials and failover.
 
-Connections stay open, and any thread may use them; the endpoint that answered last is
-asked first. gRPC is loaded by the first call.
+Connections stay open and are thread-safe. The endpoint that responded last is tried
+first. gRPC is loaded at the first call.
 """
 
 import threading
@@ -22,7 +22,7 @@ _AUTH_DISABLED_MESSAGE = "authentication is not enabled"
 
 
 class RpcCallError(Exception):  # noqa: N818 (what a server says, not a mistake of ours)
-    """What came back instead of an answer: gRPC's name of it, and the words."""
+    """A failed gRPC call, with its status code name and message."""
 
     def __init__(self, code: str, message: str) -> None:
         self.code = code
@@ -35,8 +35,11 @@ class RpcCallError(Exception):  # noqa: N818 (what a server says, not a mistake 
 
 
 class KeyClient:
-    """One etcd cluster. What is asked gets a client of the `etcd3` package, whose
-    stubs want `metadata` and a `timeout` with each call."""
+    """A client for one etcd cluster.
+
+    Each RPC callback receives an `etcd3` client, whose stubs need `metadata` and
+    `timeout` on every call.
+    """
 
     def __init__(
         self, endpoints: tuple[Address, ...], access: StoreAccess, timeout: float
@@ -48,7 +51,9 @@ class KeyClient:
         self._lock = threading.RLock()
 
     def call(self, rpc: RpcCall[ResultT]) -> ResultT:
-        """The first answer of any endpoint; the last refusal when all are away."""
+        """Return the first endpoint's result; if all are unreachable, raise the last
+        error.
+        """
         last_error = RpcCallError("UNAVAILABLE", "there is no endpoint")
         for endpoint in tuple(self._endpoints):
             try:
@@ -69,11 +74,12 @@ class KeyClient:
             self._clients.clear()
 
     def _call(self, endpoint: Address, rpc: RpcCall[ResultT]) -> ResultT:
-        """Once more after a new login, which a store forgets when it starts again."""
+        """Call one endpoint, retrying once if a restart invalidated the auth token."""
         try:
             return self._call_once(endpoint, rpc)
         except RpcCallError as error:
-            # The next call dials anew, and does not wait for this one's back-off.
+            # Drop the client so that the next call reconnects without waiting for its
+            # backoff.
             is_token_stale = any(
                 message in error.message for message in _STALE_TOKEN_MESSAGES
             )
@@ -91,7 +97,7 @@ class KeyClient:
         except grpc.RpcError as error:
             message = str(error.details() or "")
             raise RpcCallError(error.code().name, message) from error
-        except OSError as error:  # of the look at a certificate
+        except OSError as error:  # from fetching the certificate
             raise RpcCallError("UNAVAILABLE", str(error)) from error
 
     def _client(self, endpoint: Address) -> Any:
@@ -122,7 +128,7 @@ class KeyClient:
         return Trust(roots=roots, cert=access.cert, key=access.key, name=name)
 
     def _authenticate(self, client: Any) -> None:
-        """A store without users takes everyone, as etcd's own client does."""
+        """Authenticate; like etcd's own client, accept that authentication is off."""
         if not self._access.user:
             return
         from clusters.etcd.compat import etcdrpc, grpc
@@ -141,7 +147,7 @@ class KeyClient:
             client.metadata = (("token", response.token),)
 
     def _drop(self, endpoint: Address) -> None:
-        """Not closed here: another thread may still wait for an answer through it."""
+        """Forget a client without closing it; another thread may still be using it."""
         with self._lock:
             self._clients.pop(endpoint, None)
 

@@ -1,10 +1,10 @@
-"""What etcd says about logins, told to people. It loads no gRPC."""
+"""Translation of etcd's authentication errors. Does not load gRPC."""
 
 from clusters.core.errors import BackendError
 from clusters.core.login import EtcdLogin
 from clusters.core.text import Text, quote, say
 
-# In all versions, in front of which some say "etcdserver:" and others "auth:".
+# The same in all versions, prefixed by either "etcdserver:" or "auth:".
 _AUTH_REQUIRED_MESSAGE = "user name is empty"
 _AUTH_FAILED_MESSAGE = "authentication failed"
 _PERMISSION_DENIED_MESSAGES = (
@@ -12,7 +12,7 @@ _PERMISSION_DENIED_MESSAGES = (
     "auth: permission denied",
 )
 AUTH_DISABLED_MESSAGE = "authentication is not enabled"
-# A member forgets logins when it starts again, and all of them when a user changes.
+# A member invalidates its tokens when it restarts and whenever a user changes.
 STALE_TOKEN_MESSAGES = ("invalid auth token", "revision of auth store is old")
 
 CREDENTIALS_REJECTED = "login_refused"
@@ -20,17 +20,17 @@ CREDENTIALS_REQUIRED = "login_needed"
 
 
 def is_auth_required(message: str) -> bool:
-    """Whether a call was refused for the lack of a login."""
+    """Return whether a call was rejected for lack of credentials."""
     return _AUTH_REQUIRED_MESSAGE in message
 
 
 def is_auth_failed(message: str) -> bool:
-    """Whether the user or the password is wrong."""
+    """Return whether the user name or password was wrong."""
     return _AUTH_FAILED_MESSAGE in message
 
 
 def translate_auth_error(message: str, login: EtcdLogin | None) -> BackendError | None:
-    """What stands between the panel and a member; None when it is something else."""
+    """Return the error for an authentication failure; None for other messages."""
     if login is None:
         return credentials_required_error() if is_auth_required(message) else None
     if is_auth_failed(message):

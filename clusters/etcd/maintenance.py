@@ -1,5 +1,4 @@
-"""Keep the database of a cluster small, and let it work with other releases, by etcd's
-own calls to its members."""
+"""etcd maintenance calls: compaction, defragmentation, alarms and downgrades."""
 
 import json
 from typing import Any, Protocol
@@ -18,10 +17,10 @@ from clusters.etcd.logins import (
 )
 from clusters.etcd.membership import CALL_SECONDS
 
-# A large file takes minutes; nobody but that member waits for it.
+# A large database takes minutes, but only that member is blocked.
 DEFRAGMENT_SECONDS = 900.0
 _DOWNGRADE_SECONDS = 10.0
-# What was asked before is done, or under way.
+# Errors that mean the request is already done or in progress.
 _ALREADY_DONE_MESSAGES = (
     *("has been compacted", "downgrade job in progress"),
     "no inflight downgrade job",
@@ -30,23 +29,22 @@ _RETRYABLE_CODES = {"UNAVAILABLE", "DEADLINE_EXCEEDED"}
 
 
 class Maintenance(Protocol):
-    """What one member can be told about its database and its release. Each call raises
-    BackendError when it is refused."""
+    """Maintenance calls for one member. Each raises BackendError if rejected."""
 
     def compact(self, revision: int) -> None:
-        """Drop what is older, in the whole cluster; dropped before is done."""
+        """Compact the whole cluster's history; succeeds if it is already compacted."""
         ...
 
     def defragment(self) -> None:
-        """This member alone; its reads and writes wait meanwhile."""
+        """Defragment this member only; its reads and writes block meanwhile."""
         ...
 
     def alarms(self) -> frozenset[Alarm]:
-        """All active alarms, also those of IDs that are no longer members."""
+        """Return all active alarms, including those of removed members."""
         ...
 
     def disarm(self, alarm: Alarm) -> None:
-        """Also succeeds if the alarm is not active."""
+        """Disarm an alarm; succeeds if it is not active."""
         ...
 
     def test_write(self) -> None:
@@ -56,16 +54,16 @@ class Maintenance(Protocol):
     def releases(self) -> MemberVersions: ...
 
     def downgrade(self, minor_version: str) -> None:
-        """Let all members write what an older release (3.5) can read."""
+        """Make all members write data that an older minor version (3.5) can read."""
         ...
 
     def cancel_downgrade(self) -> None:
-        """Also when there is none."""
+        """Cancel a downgrade; succeeds if there is none."""
         ...
 
 
 class EtcdMaintenance:
-    """By gRPC, at HOST:PORT."""
+    """Maintenance calls over gRPC to the member at HOST:PORT."""
 
     def __init__(
         self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
@@ -109,7 +107,9 @@ class EtcdMaintenance:
         self._call_with_anonymous_fallback("maintenancestub", "Alarm", request)
 
     def test_write(self) -> None:
-        """Grant a lease: alarms and the quota refuse it like a put, and it expires."""
+        """Grant a lease, which alarms and the quota block like a put but which
+        expires.
+        """
         from clusters.etcd.compat import etcdrpc
 
         request = etcdrpc.LeaseGrantRequest(TTL=1)

@@ -1,7 +1,7 @@
-"""Change who is a member of a cluster, by etcd's own calls to one of its voters.
+"""etcd membership calls, sent to one of the cluster's voting members.
 
-There is no call that changes a member's URLs: etcd takes a malformed one without a
-check, and each member that reads it ends for good.
+There is deliberately no call to change a member's URLs: etcd accepts a malformed URL
+unchecked, and every member that reads it crashes permanently.
 """
 
 import re
@@ -16,19 +16,19 @@ from clusters.core.text import quote, say
 from clusters.etcd.client import parse_member_list
 from clusters.etcd.logins import translate_auth_error
 
-# Each call; while there is no quorum it would wait for longer.
+# Timeout per call; without a quorum, etcd would wait longer.
 CALL_SECONDS = 3.0
 MOVE_LEADER_SECONDS = 2.0
-# As etcd takes a peer URL, and no other.
+# The only forms of peer URL that etcd accepts.
 _PEER_URL = re.compile(r"https?://[^/\s:]+:\d{1,5}|https?://\[[0-9a-fA-F:]+\]:\d{1,5}")
-# It may just have been done, or is done in a moment: one looks again.
+# The change was just made or will soon be possible, so the caller checks again.
 _TRANSIENT_MESSAGES = (
     "already exist",
     "in sync with leader",
     "can only promote a learner",
     "member not found",
     "too many learner",
-    # For some seconds after an election; one that lasts ends the step by its limit.
+    # Lasts a few seconds after an election; if it persists, the step times out.
     "unhealthy cluster",
     # The leader has changed since it was looked up.
     "not leader",
@@ -36,10 +36,10 @@ _TRANSIENT_MESSAGES = (
 
 
 class Membership(Protocol):
-    """The member list of one cluster, as one of its voters answers.
+    """The member list of one cluster, accessed through one voting member.
 
-    Changes raise Unavailable when it is not known whether they were made, and
-    BackendError with the code `members_changing` when one has to look again.
+    Changes raise Unavailable if their outcome is unknown, and BackendError with the
+    code `members_changing` if the caller must check again.
     """
 
     def listed(self) -> tuple[ListedMember, ...]: ...
@@ -51,21 +51,24 @@ class Membership(Protocol):
     def promote(self, member_id: int) -> None: ...
 
     def move_leader(self, member_id: int) -> None:
-        """Only the leader can be asked, and the other one must be alive: etcd would
-        wait for a dead one, and write nothing meanwhile."""
+        """Transfer leadership. The endpoint must be the leader.
+
+        The target must be alive: etcd would wait for a dead one and block writes
+        meanwhile.
+        """
         ...
 
     def alarmed(self) -> frozenset[int]:
-        """The IDs of members that have raised alarms, present or not."""
+        """Return the IDs of current and removed members that have active alarms."""
         ...
 
     def disarm(self, member_id: int) -> None:
-        """End the alarms of a member that has left: they still block writes."""
+        """Disarm a removed member's alarms, which would still block writes."""
         ...
 
 
 class EtcdMembership:
-    """By gRPC, at HOST:PORT."""
+    """Membership calls over gRPC to the member at HOST:PORT."""
 
     def __init__(
         self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
@@ -78,7 +81,7 @@ class EtcdMembership:
     def listed(self) -> tuple[ListedMember, ...]:
         response = self._call(
             lambda rpc, client: client.clusterstub.MemberList(
-                # 3.4 does not know it, and answers from its own memory.
+                # 3.4 ignores this field and answers from its local state.
                 rpc.MemberListRequest(linearizable=True),
                 timeout=CALL_SECONDS,
             )

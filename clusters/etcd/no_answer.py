@@ -1,4 +1,4 @@
-"""Why a member's port gives no answer of etcd, and who answers there instead."""
+"""Diagnosis of a failed probe: the cause, and what else is using the port."""
 
 import socket
 from typing import Any
@@ -11,9 +11,9 @@ _NOT_HTTP2 = "Failed parsing HTTP/2"
 
 
 def accepts_connections(host: str, port: int) -> bool:
-    """Whether somebody listens there, or a firewall only drops what comes.
+    """Return whether a TCP connection succeeds, to detect a dropping firewall.
 
-    A name is believed: to look it up again may take long.
+    A hostname is assumed reachable because resolving it again could be slow.
     """
     try:
         socket.getaddrinfo(host, port, flags=socket.AI_NUMERICHOST)
@@ -29,10 +29,10 @@ def accepts_connections(host: str, port: int) -> bool:
 def detect_foreign_listener(
     error: Any, address: tuple[str, int], seconds: float
 ) -> str:
-    """Who answers there, when it is no member; empty when nobody does.
+    """Return the kind of foreign process that responds on the port, or "".
 
-    A proxy of Docker takes a connection and drops it while its member is away: that
-    says nothing.
+    A dropped connection proves nothing: Docker's proxy accepts and drops connections
+    while its member is down.
     """
     from clusters.etcd.compat import grpc
 
@@ -45,7 +45,7 @@ def detect_foreign_listener(
 
 
 def summarize_error(error: Any) -> str:
-    """A few words: gRPC's own sentence repeats the address and its inner state."""
+    """Shorten a gRPC error, whose text repeats the address and internal state."""
     code = error.code().name.lower().replace("_", " ")
     details = str(error.details() or "")
     if known := _find_network_error(details):

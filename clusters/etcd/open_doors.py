@@ -1,8 +1,8 @@
-"""What a member tells without a login: its /health and /metrics, and its peers' list.
+"""Unauthenticated probe of a member through /health, /metrics and its peer port.
 
-When authentication is on, etcd refuses every call without a user: a linearizable read
-in all versions, and also Status and the member list from 3.4.42, 3.5.28 and 3.6 on.
-/health reads as root, so it says as much as that read would.
+With authentication on, etcd rejects calls without a user: linearizable reads in all
+versions, and also Status and MemberList from 3.4.42, 3.5.28 and 3.6 on. /health reads
+as root, so it is equivalent to a linearizable read.
 """
 
 import json
@@ -40,7 +40,7 @@ _Fetch = Callable[[str], PlainResponse]
 def probe_unauthenticated(
     endpoint: str, seconds: float, trust: Trust | None = None
 ) -> MemberReport:
-    """A member that wants a login, by what it tells everybody; never raises."""
+    """Probe a member that requires credentials, without any; never raises."""
     deadline = time.monotonic() + seconds
 
     def fetch(path: str) -> PlainResponse:
@@ -55,7 +55,7 @@ def probe_unauthenticated(
     if not metrics.get("etcd_server_has_leader", 1):
         read_error = NO_LEADER
     elif is_learner:
-        read_error = "rpc not supported for learner"  # whose /health is always well
+        read_error = "rpc not supported for learner"  # its /health always passes
     return MemberReport(
         endpoint=endpoint,
         reachable=True,
@@ -72,7 +72,7 @@ def probe_unauthenticated(
         raft_index=metrics.get("etcd_server_proposals_applied_total", 0),
         revision=metrics.get("etcd_debugging_mvcc_current_revision", 0),
         alarms=alarms,
-        # It does not say whose.
+        # /health does not say which member is corrupt.
         corrupt=(0,) if "CORRUPT" in alarms else (),
     )
 
@@ -80,7 +80,7 @@ def probe_unauthenticated(
 def query_peer_port(
     endpoint: str, seconds: float, trust: Trust | None = None
 ) -> tuple[int, tuple[ListedMember, ...]]:
-    """The cluster's ID and the list that a member gives to its peers; 0: none."""
+    """Return the cluster ID and member list from a peer port; (0, ()) on failure."""
     try:
         response = http_get(endpoint, "/members", seconds, trust)
         rows = json.loads(response.body)
@@ -92,9 +92,9 @@ def query_peer_port(
 
 
 def _check_health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:
-    """Whether it answered a linearizable read, and the alarms.
+    """Return whether a linearizable read succeeds, and the active alarms.
 
-    An alarm makes it ill as long as it is not left out of the question.
+    An alarm fails /health unless the query excludes it.
     """
     if _is_healthy(fetch):
         return True, ()
@@ -105,7 +105,7 @@ def _check_health(fetch: _Fetch) -> tuple[bool, tuple[str, ...]]:
 
 
 def _is_healthy(fetch: _Fetch, *excluded: str) -> bool:
-    """Also when it has no such page: then nothing speaks against it."""
+    """Return whether /health passes; a missing endpoint counts as healthy."""
     query = "&".join(f"exclude={alarm}" for alarm in excluded)
     try:
         response = fetch(f"/health?{query}")
@@ -113,13 +113,13 @@ def _is_healthy(fetch: _Fetch, *excluded: str) -> bool:
         return False
     except OSError:
         return True
-    # 3.5.0 and 3.5.1 leave out an alarm once, and each member raises its own.
+    # 3.5.0 and 3.5.1 exclude an alarm only once, but each member raises its own.
     is_excluded = any(f"ALARM {alarm}" in response.text for alarm in excluded)
     return is_excluded or response.status != HTTPStatus.SERVICE_UNAVAILABLE
 
 
 def _read_metrics(fetch: _Fetch) -> tuple[Mapping[str, str], Mapping[str, int]]:
-    """Its names for itself, and its numbers."""
+    """Return the member's ID and version labels, and its numeric metrics."""
     with suppress(OSError, ValueError):
         page = fetch("/metrics").text
         metrics = {

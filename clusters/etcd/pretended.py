@@ -1,8 +1,8 @@
-"""The wire to a pretended world, for tests only.
+"""Fake etcd client for tests.
 
-The world is a server of its own (tests/drivers/world.py): it outlives workers as a real
-engine and a real store do, counts what it is told, and fails on demand. One connection
-for each call, one line of JSON to ask, one or more to answer.
+The fake backend is a separate server (tests/drivers/world.py): it outlives workers as a
+real engine or store does, counts calls, and fails on demand. Each call uses one
+connection: one line of JSON as the request, one or more as the response.
 """
 
 import json
@@ -14,7 +14,7 @@ from typing import Any
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote, say
 
-# What a world says that pretends to be away.
+# Error codes with which the fake backend simulates being unreachable.
 _UNAVAILABLE_CODES = frozenset(
     {"engine_unreachable", "store_unreachable", "members_unavailable"}
 )
@@ -22,7 +22,7 @@ _TIMEOUT_SECONDS = 60.0
 
 
 def call_fake(socket_path: str, method: str, *args: Any) -> Any:
-    """What the world answers; BackendError when it says no."""
+    """Call the fake backend and return its result; raise BackendError on failure."""
     with closing(
         stream_responses(socket_path, method, _TIMEOUT_SECONDS, *args)
     ) as lines:
@@ -35,7 +35,7 @@ def call_fake(socket_path: str, method: str, *args: Any) -> Any:
 def stream_responses(
     socket_path: str, method: str, timeout: float, *args: Any
 ) -> Generator[dict[str, Any] | None, None, None]:
-    """Each line that comes back, and None after each `timeout` without one."""
+    """Yield each response line, and None whenever `timeout` passes without one."""
     with socket.socket(socket.AF_UNIX) as sock:
         try:
             sock.connect(socket_path)

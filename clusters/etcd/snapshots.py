@@ -1,4 +1,4 @@
-"""Copy the whole database of a member, and know what is in it, by etcd's own calls."""
+"""etcd snapshot calls: stream a member's database, hash it and count its keys."""
 
 import threading
 import time
@@ -15,22 +15,23 @@ from clusters.etcd.blobs import SNAPSHOT_METHOD, extract_blob
 from clusters.etcd.client import serializable_read
 from clusters.etcd.logins import translate_auth_error
 
-# A member that sends nothing for so long will send nothing more. etcd also goes on with
-# a copy of which it cannot read the rest, so the clock is one of bytes.
+# A member that sends no data for this long will send no more. etcd keeps a stream open
+# even when it cannot read the rest, so only received bytes count as progress.
 STALL_SECONDS = 30.0
 _POLL_SECONDS = 0.25
-# Of a large database the hash takes a second, and so does the count of its keys.
+# Hashing a large database takes about a second, as does counting its keys.
 _CALL_SECONDS = 30.0
 _WRITE_SECONDS = 5.0
-# The member is behind, or somebody has compacted just now: one asks again.
+# The member is lagging or was just compacted, so the caller retries.
 _REVISION_MOVED_MESSAGES = ("future revision", "has been compacted")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KeyspaceHash:
-    """Two members hold the same if these are the same at one revision.
+    """A hash of the keyspace; equal hashes at one revision mean equal data.
 
-    A compaction changes the hash: only those with one `compact_revision` compare.
+    Compaction changes the hash, so hashes are comparable only with the same
+    `compact_revision`.
     """
 
     hash_kv: int
@@ -38,25 +39,28 @@ class KeyspaceHash:
 
 
 class Snapshots(Protocol):
-    """The database of one member.
+    """Snapshot calls for one member.
 
-    BackendError when it refuses; Unavailable when it does not answer, or no more.
+    Each raises BackendError if rejected, and Unavailable if the member stops
+    responding.
     """
 
     def hashed(self, revision: int) -> KeyspaceHash: ...
 
     def keys(self, revision: int) -> int:
-        """How many there are; the member is asked alone, so it needs no quorum."""
+        """Return the key count, using a local read that needs no quorum."""
         ...
 
     def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:
-        """All of it, piece by piece; its last 32 bytes are the SHA-256 of those before.
-        Raises Unavailable when `stop()` is true."""
+        """Stream the database; the last 32 bytes are the SHA-256 of the rest.
+
+        Raises Unavailable once `stop()` is true.
+        """
         ...
 
 
 class EtcdSnapshots:
-    """By gRPC, at HOST:PORT."""
+    """Snapshot calls over gRPC to the member at HOST:PORT."""
 
     def __init__(
         self,
@@ -77,7 +81,7 @@ class EtcdSnapshots:
         except Unavailable as error:
             if error.code != "revision_moved":
                 raise
-            # Before 3.5.10 and 3.4.27, etcd refuses the compacted revision by number,
+            # Before 3.5.10 and 3.4.27, etcd rejects the compacted revision by number,
             # even when it is the current one.
             response = self._hash(0)
             if response.header.revision != revision:
@@ -108,11 +112,9 @@ class EtcdSnapshots:
 
     def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:
         with self._client() as client:
-            if self._login is not None:  # a stream is refused too late to ask again
+            if self._login is not None:  # a stream fails too late for a retry
                 serializable_read(client, _CALL_SECONDS)
-            call = client.entered.unary_stream(SNAPSHOT_METHOD)(
-                b""
-            )  # it asks for nothing
+            call = client.entered.unary_stream(SNAPSHOT_METHOD)(b"")  # empty request
             watchdog = _StallWatchdog(call, stop, self._stall_seconds)
             with watchdog.running():
                 yield from watchdog.blobs()
@@ -149,11 +151,11 @@ class EtcdSnapshots:
 
 
 def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
-    """Whether a member stores something new: a lease, which changes no revision.
+    """Return whether a member can write, by granting a lease (no new revision).
 
-    etcd 3.4 and 3.5 also start on data that was restored only in part, and then answer
-    every read, but no write. BackendError when it wants another login, for then nobody
-    can tell.
+    etcd 3.4 and 3.5 also start on partly restored data, and then serve reads but no
+    writes. Raises BackendError if the credentials are rejected, because the result is
+    then unknown.
     """
     from clusters.etcd.compat import etcdrpc, grpc
     from clusters.etcd.entrance import open_member
@@ -173,9 +175,9 @@ def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
 
 
 class _StallWatchdog:
-    """Ends a call from which no byte comes, or that is not wanted any more.
+    """Cancels a stream that has stalled or that the caller has stopped.
 
-    It only runs while the member is waited for: a slow disk is not the member's fault.
+    Only time spent waiting for the member counts, so a slow local disk is not a stall.
     """
 
     def __init__(self, call: Any, stop: Callable[[], bool], timeout: float) -> None:

@@ -1,4 +1,4 @@
-"""Read the end of a member's write-ahead log (WAL), and commit it in a copy.
+"""Reading the end of a member's write-ahead log (WAL), and committing a copy.
 
 etcd syncs each entry before it acknowledges it, but writes the commit index lazily.
 `--force-new-cluster` discards entries above that index, so it loses the last
@@ -50,7 +50,7 @@ class _Tail:
 
 
 def last_position(name: str, segment: IO[bytes]) -> Position:
-    """The last entry of the log whose newest segment this is."""
+    """Return the position of the log's last entry, given its newest segment."""
     return _read(name, segment).position
 
 
@@ -92,7 +92,7 @@ def _read(name: str, segment: IO[bytes]) -> _Tail:
 
 
 def _frames(segment: IO[bytes]) -> Iterator[tuple[bytes, int]]:
-    """Each record and its end offset, up to the preallocated zeros."""
+    """Yield each record and its end offset, up to the preallocated zeros."""
     offset = segment.seek(0)
     while len(header := segment.read(_HEADER_BYTES)) == _HEADER_BYTES and any(header):
         size, padding = int.from_bytes(header[:7], "little"), header[7] & 7
@@ -125,13 +125,13 @@ def _apply(tail: _Tail, record: bytes) -> None:
 
 
 def _is_torn(record: bytes, offset: int) -> bool:
-    """etcd's rule: a disk sector of an interrupted write still holds only zeros."""
+    """Detect an interrupted write as etcd does: a disk sector of only zeros."""
     starts = range(-(offset % _SECTOR_BYTES), len(record), _SECTOR_BYTES)
     return any(not any(record[max(at, 0) : at + _SECTOR_BYTES]) for at in starts)
 
 
 def _decode(message: bytes) -> tuple[dict[int, int], bytes]:
-    """The integer fields of a protobuf message, and its only bytes field."""
+    """Return the integer fields of a protobuf message and its only bytes field."""
     numbers, data, at = {}, b"", 0
     while at < len(message):
         tag = message[at]
@@ -156,7 +156,7 @@ def _read_varint(message: bytes, at: int) -> tuple[int, int]:
 
 
 def _encode(*fields: int | bytes) -> bytes:
-    """A protobuf message whose fields are numbered from 1."""
+    """Encode a protobuf message whose fields are numbered from 1."""
     return b"".join(
         bytes([number << 3 | _VARINT]) + _varint(value)
         if isinstance(value, int)

@@ -1,4 +1,4 @@
-"""What all commands share: language, help, errors and exit codes."""
+"""Base class for management commands: language, help, errors and exit codes."""
 
 import json
 import os
@@ -34,7 +34,7 @@ MAX_LIMIT = 1000
 
 
 class ExitCode(IntEnum):
-    """How a command ended, for scripts."""
+    """Exit codes of the commands."""
 
     DONE = 0
     FAILED = 1
@@ -46,7 +46,7 @@ class ExitCode(IntEnum):
 
 
 class ExampleHelpFormatter(DjangoHelpFormatter):
-    """Wraps sentences, but not the indented lines: those are there to be copied."""
+    """Wraps help text but leaves indented examples intact so they can be copied."""
 
     def _fill_text(self, text: str, width: int, indent: str) -> str:
         filled = []
@@ -61,14 +61,14 @@ class ExampleHelpFormatter(DjangoHelpFormatter):
 class PanelCommand(BaseCommand):
     """Calls an action or a query, prints the result and ends with an exit code.
 
-    `examples` are arguments, each set of which makes a useful command line.
+    Each entry of `examples` holds the arguments of one example in the help.
     """
 
     examples: tuple[str, ...] = ()
-    # As it was called: `manage.py list_clusters` or `etcdpanel list-clusters`.
+    # The invocation: `manage.py list_clusters` or `etcdpanel list-clusters`.
     invoked_as = "manage.py"
 
-    requires_system_checks = ()  # they take longer than the work
+    requires_system_checks = ()  # slower than the command itself
     suppressed_base_arguments = {  # noqa: RUF012 (as Django declares it)
         "--version",
         "--verbosity",
@@ -80,13 +80,13 @@ class PanelCommand(BaseCommand):
     }
 
     def run(self, args: Namespace) -> ExitCode:
-        """The work of a command."""
+        """Run the command and return its exit code."""
         raise NotImplementedError
 
     def create_parser(
         self, prog_name: str, subcommand: str, **kwargs: Any
     ) -> CommandParser:
-        """Django's `--version` gives way to the version of etcd."""
+        """Build the parser, letting etcd's `--version` override Django's."""
         kwargs.setdefault("conflict_handler", "resolve")
         kwargs.setdefault("formatter_class", ExampleHelpFormatter)
         with translation.override(_language()):
@@ -103,7 +103,7 @@ class PanelCommand(BaseCommand):
         return parser
 
     def command_line(self, name: str, *arguments: str) -> str:
-        """Another command of the same program, written as this one was."""
+        """Format another command line in the style that this one was invoked with."""
         program, _space, subcommand = self.invoked_as.rpartition(" ")
         is_django = program in {"", "manage.py"} or "_" in subcommand
         command = name if is_django else name.replace("_", "-")
@@ -128,13 +128,13 @@ class PanelCommand(BaseCommand):
         if code:
             sys.exit(code)
 
-    # What is printed
+    # Output
 
     def print_line(self, line: str = "") -> None:
         self.stdout.write(line)
 
     def print_table(self, lines: Iterable[str]) -> None:
-        """Cut to the width of the terminal; whole where something else reads it."""
+        """Print lines, truncated to the terminal width only if stdout is a terminal."""
         if self.stdout.isatty():
             columns = shutil.get_terminal_size().columns
             lines = [shorten(line, columns) for line in lines]
@@ -163,12 +163,12 @@ class PanelCommand(BaseCommand):
 
 
 def choices_help(names: Iterable[str]) -> str:
-    """The help of an option that takes one of these words, and has a default."""
+    """Return the help text for an option with fixed choices and a default."""
     return _("%(names)s (default %%(default)s)") % {"names": ", ".join(names)}
 
 
 def add_limit(parser: CommandParser) -> None:
-    """For lists that can be long."""
+    """Add the `--limit` option for long lists."""
     parser.add_argument(
         "--limit",
         type=int,
@@ -179,14 +179,14 @@ def add_limit(parser: CommandParser) -> None:
 
 
 def validate_limit(limit: int) -> None:
-    """SpecError unless a list of so many rows is sensible."""
+    """Raise SpecError if the limit is out of range."""
     if not 1 <= limit <= MAX_LIMIT:
         text = say("Choose from 1 to {most}.", most=MAX_LIMIT)
         raise SpecError([Problem(field="limit", code="limit_invalid", text=text)])
 
 
 def _language() -> str:
-    """The reader's, as the shell names it."""
+    """Return the language of the shell's locale, or English."""
     names = ("LC_ALL", "LC_MESSAGES", "LANG")
     named = next(filter(None, map(os.environ.get, names)), "")
     try:
@@ -211,7 +211,7 @@ def _error_lines(error: PanelError) -> Iterator[str]:
 
 
 def _error_json(error: PanelError) -> dict[str, Any]:
-    """In the words of the REST interface."""
+    """Serialize an error with the same keys as the REST API."""
     errors: dict[str, list[dict[str, Any]]] = {}
     for problem in error.problems if isinstance(error, SpecError) else ():
         errors.setdefault(problem.field, []).append(

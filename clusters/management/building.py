@@ -1,4 +1,4 @@
-"""Commands that build a cluster: what they show of its plan, and of the cluster."""
+"""Base class for commands that build a cluster and print its plan or members."""
 
 from argparse import Namespace
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ from clusters.queries import OperationProgress, PlanPreview
 
 
 class ProvisioningCommand(OperationStartCommand):
-    """Asks for a cluster; shows its plan, or its progress, or both."""
+    """Prints a cluster's plan for a dry run, and its members on success."""
 
     def print_success(self, progress: OperationProgress) -> None:
         page = queries.cluster_page(progress.cluster)
@@ -81,7 +81,7 @@ def _size_line(preview: PlanPreview) -> str:
 
 
 def _discovery_lines(preview: PlanPreview) -> Iterator[str]:
-    """Where the members find one another, when not by their list."""
+    """Yield the discovery details, unless the member list is static."""
     if not preview.meeting_place:
         return
     params = {"mode": preview.bootstrap, "place": preview.meeting_place}

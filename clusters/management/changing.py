@@ -185,7 +185,7 @@ def show_change(
 
 
 def _as_json(preview: MemberChange | Replacement) -> dict[str, Any]:
-    """What the panel alone needs to know is left out."""
+    """Serialize the preview without its internal fields."""
     internal = {"newcomers", "request", "places", "fingerprint"}
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
@@ -196,7 +196,7 @@ def _as_json(preview: MemberChange | Replacement) -> dict[str, Any]:
 
 
 def change_lines(preview: MemberChange | Replacement) -> Iterator[str]:
-    """What the cluster survives, what stands against it, and the steps."""
+    """Yield the fault tolerance table, the validation problems and the steps."""
     tolerance = preview.ledger
     headings = ("", _("VOTERS"), _("NEEDED"), _("SURVIVES"), _("ON ONE HOST"))
     moments = (

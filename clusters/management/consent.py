@@ -1,4 +1,4 @@
-"""Warnings on the command line: a person at a terminal can accept them at once."""
+"""Terminal prompts to accept warnings and confirm names."""
 
 import sys
 from argparse import Namespace
@@ -31,10 +31,10 @@ def with_accepted_warnings(
     create: Callable[[tuple[str, ...]], Result],
     question: str = "",
 ) -> Result:
-    """What `create` makes, with the codes of the warnings that were accepted.
+    """Call `create` with the accepted warning codes, prompting to accept more.
 
-    Elsewhere than at a terminal, and for errors, its refusal stays; so it does for
-    `manage.py`, which scripts of an earlier version call: they wait for no answer.
+    The SpecError is re-raised if it contains errors, if there is no terminal, and under
+    `manage.py`, which older scripts call without expecting a prompt.
     """
     accepted = tuple(args.accept)
     while True:
@@ -71,7 +71,7 @@ def read_confirmation(
 
 
 def is_interactive(command: PanelCommand) -> bool:
-    """Whether a person is there to answer."""
+    """Return whether stdin is a terminal and the program is not `manage.py`."""
     return sys.stdin.isatty() and not command.invoked_as.startswith("manage.py")
 
 

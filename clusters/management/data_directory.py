@@ -8,12 +8,12 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.files import STANDARD_INPUT
 
-# From the data directory or a folder in it; Bitnami's volume has it below `data`.
+# Relative to the data directory or a subfolder; Bitnami's volume adds `data`.
 _LOCATIONS = ("member/snap/db", "data/member/snap/db", "snap/db", "db")
 
 
 def database_path(named: str) -> str:
-    """The file to upload. SpecError if a folder has none, or etcd has it open."""
+    """Return the file to upload; raise SpecError if missing or in use by etcd."""
     if named == STANDARD_INPUT:
         return named
     path = Path(named)
@@ -42,7 +42,7 @@ def _database_in(folder: Path) -> Path:
 
 
 def _is_locked(path: Path) -> bool:
-    """etcd holds an exclusive lock on its database."""
+    """Return whether etcd holds its exclusive lock on the database."""
     try:
         if path.is_file():  # opening and closing a pipe would end its writer
             with path.open("rb") as file:

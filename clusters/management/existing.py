@@ -1,4 +1,4 @@
-"""Commands about an operation that exists."""
+"""Base class for commands that act on an existing operation."""
 
 from argparse import Namespace
 from typing import ClassVar
@@ -16,7 +16,7 @@ from clusters.queries.finding import find_operation
 
 
 class OperationControlCommand(OperationStartCommand):
-    """Finds it by what a person knows of it, and asks for one thing."""
+    """Finds an operation by ID, ID prefix or cluster name and applies `action`."""
 
     action: "ClassVar[staticmethod[[Actor, UUID], Operation]]"
 

@@ -1,4 +1,4 @@
-"""Files that are named on a command line."""
+"""Read and write files named on the command line."""
 
 import os
 import shutil
@@ -15,7 +15,7 @@ _CHUNK_BYTES = 1 << 20
 
 
 def read_text_file(path: str, *, field: str) -> str:
-    """The text of a file in UTF-8; SpecError at the field that named it."""
+    """Return a file's UTF-8 text; raise SpecError for `field` if unreadable."""
     if path == STANDARD_INPUT:
         return sys.stdin.read()
     try:
@@ -25,10 +25,10 @@ def read_text_file(path: str, *, field: str) -> str:
 
 
 def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:
-    """The beginning of a file as it lies there, whatever letters it is written in."""
+    """Return the first `max_bytes` bytes of a file without decoding them."""
     try:
         if path == STANDARD_INPUT:
-            # What replaces the standard input, such as a text in a test, has no bytes.
+            # A replaced stdin, such as a StringIO in tests, has no binary buffer.
             raw = getattr(sys.stdin, "buffer", None)
             return raw.read(max_bytes) if raw else sys.stdin.read(max_bytes).encode()
         with Path(path).open("rb") as file:
@@ -38,7 +38,7 @@ def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:
 
 
 def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
-    """A file of any size, piece by piece."""
+    """Yield a file of any size in chunks."""
     try:
         if path == STANDARD_INPUT:
             yield from iter(partial(sys.stdin.buffer.read, _CHUNK_BYTES), b"")
@@ -50,7 +50,7 @@ def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
 
 
 def find_sibling(path: str, name: str) -> str:
-    """The file of that name in the same folder; empty when none can be read there."""
+    """Return the readable file `name` in the same folder as `path`, or ""."""
     found = Path(path).parent / name
     is_readable = (
         path != STANDARD_INPUT and os.access(found, os.R_OK) and found.is_file()
@@ -64,7 +64,7 @@ def _unreadable(path: str, field: str, error: Exception) -> SpecError:
 
 
 def copy_file(source: Path, target: Path) -> None:
-    """Copy a file as it is; what could not be written whole does not stay."""
+    """Copy a file, deleting a partial copy on failure."""
     try:
         shutil.copyfile(source, target)
     except OSError as error:
@@ -76,7 +76,7 @@ def copy_file(source: Path, target: Path) -> None:
 
 
 def write_files(folder: str, files: tuple[tuple[str, str], ...]) -> list[Path]:
-    """Write each file into a folder, which is made; where each was written."""
+    """Write the files into a folder, creating it if needed; return their paths."""
     written = []
     try:
         Path(folder).mkdir(parents=True, exist_ok=True)

@@ -12,8 +12,8 @@ _POLL_SECONDS = 0.1
 def await_host_checks() -> None:
     """Return once every host was checked, or after ten seconds.
 
-    Without it, what is created in the first second after a start would find no host, or
-    would take processes where containers are about to be found.
+    Otherwise a cluster created right after startup would find no host, or would use
+    processes just before Docker is detected.
     """
     deadline = time.monotonic() + TIMEOUT_SECONDS
     pause = threading.Event()

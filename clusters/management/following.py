@@ -1,4 +1,4 @@
-"""Follow an operation to its end, from the rows that it writes."""
+"""Follow an operation's progress by polling the database."""
 
 import threading
 import time
@@ -18,20 +18,20 @@ STALL_WARNING_SECONDS = 60.0
 
 
 class ProgressDisplay(Protocol):
-    """Where progress is shown."""
+    """Output for an operation's progress."""
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
-        """Show what is new, and how far it is."""
+        """Show the new log lines and the current progress."""
 
     def note(self, message: str) -> None:
-        """Say something that is not in the log."""
+        """Show a message that is not part of the log."""
 
     def end(self) -> None:
-        """Nothing follows."""
+        """Finish the output."""
 
 
 class NullDisplay:
-    """Shows nothing; for programs."""
+    """Shows nothing; used with `--json`."""
 
     def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
         pass
@@ -45,14 +45,14 @@ class NullDisplay:
 
 @dataclass
 class StallDetector:
-    """For how long nothing has moved; it is told once."""
+    """Tracks how long an operation has made no progress, and warns once."""
 
     since: float = field(default_factory=time.monotonic)
     last_state: Any = None
     reported: bool = False
 
     def notice(self, progress: OperationProgress) -> str:
-        """What to say of it now, if anything."""
+        """Return a warning if one is due, otherwise ""."""
         state = (progress.state, progress.last_event, progress.steps)
         if state != self.last_state:
             self.since, self.last_state, self.reported = time.monotonic(), state, False
@@ -73,8 +73,10 @@ class StallDetector:
 def follow_operation(
     operation_id: uuid.UUID, display: ProgressDisplay, timeout: float
 ) -> OperationProgress | None:
-    """The operation at its end, or as it was paused; None when time was up. It goes on
-    all the same."""
+    """Show progress until the operation ends or pauses, and return its state.
+
+    Return None on timeout; the operation keeps running.
+    """
     deadline = time.monotonic() + timeout
     pause = threading.Event()
     stall = StallDetector()

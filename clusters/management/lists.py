@@ -1,4 +1,4 @@
-"""Lists of clusters, hosts and operations: one row each, the rest is on their pages."""
+"""Tables of clusters, hosts and operations for the list commands."""
 
 from collections.abc import Iterable, Sequence
 
@@ -54,7 +54,7 @@ def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:
 
 
 def _problem(cluster: ClusterRow) -> str:
-    """The cause; not the count of members again, which stands beside it."""
+    """Return the cause, without the member count that has its own column."""
     summary = cluster.verdict
     if summary.state in OK_STATES:
         return ""
@@ -111,7 +111,7 @@ def _operation_row(operation: OperationRow) -> tuple[str, ...]:
 
 
 def validate_states(given: Iterable[str], known: Iterable[str]) -> None:
-    """SpecError that lists the states there are."""
+    """Raise SpecError listing the valid states if any given one is unknown."""
     names = list(known)
     if not set(given) <= set(names):
         text = say("Choose one of: {names}.", names=", ".join(names))

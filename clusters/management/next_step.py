@@ -1,4 +1,4 @@
-"""A cluster's next step, with the command that does what its page's button does."""
+"""Format a cluster's recommended action as a command line."""
 
 from collections.abc import Iterator, Mapping
 
@@ -23,7 +23,7 @@ COMMANDS: Mapping[str, str] = {
 
 
 def next_step_lines(page: ClusterPage) -> Iterator[str]:
-    """Commands are indented, to be copied."""
+    """Yield the next step, with its commands indented for copying."""
     action, manual = page.next_act, page.verdict.commands
     if action is not None:
         yield _("Next step: %s") % action.words

@@ -18,7 +18,7 @@ NEVER = "never"
 
 
 def interval(unit: int) -> Callable[[str], int | str]:
-    """The type of an argument that takes a number of `unit`, a duration or `never`."""
+    """Return an argparse type for a number of `unit`, a duration or `never`."""
 
     def number_or_never(text: str) -> int | str:
         if text.strip().lower() == NEVER:

@@ -1,4 +1,4 @@
-"""Places for copies in a table, and the wait for a worker that goes there."""
+"""Print backup destinations and wait for a worker to sync one."""
 
 import threading
 import time
@@ -54,7 +54,7 @@ def disk_warnings(destinations: Sequence[DestinationRow]) -> list[str]:
 
 
 def wait_for_sync(name: str) -> DestinationRow:
-    """The place once a worker was there, or after a minute."""
+    """Return the destination after its next sync, or after a minute."""
     before = queries.destination_row(name).looked_at
     wait_until(
         lambda: queries.destination_row(name).looked_at != before, SYNC_TIMEOUT_SECONDS
@@ -63,7 +63,7 @@ def wait_for_sync(name: str) -> DestinationRow:
 
 
 def wait_until(is_done: Callable[[], bool], seconds: float) -> bool:
-    """Whether it came true in time."""
+    """Poll `is_done` and return whether it became true in time."""
     deadline = time.monotonic() + seconds
     pause = threading.Event()
     while not is_done():

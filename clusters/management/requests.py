@@ -1,4 +1,4 @@
-"""A request for a cluster, from the words of a command line."""
+"""Define command-line arguments and parse them into a cluster request."""
 
 from argparse import Namespace
 from argparse import _ActionsContainer as ActionsContainer
@@ -47,7 +47,7 @@ def add_request_arguments(parser: CommandParser) -> None:
 
 
 def add_argument(parser: ActionsContainer, row: RequestField) -> None:
-    """The option of one thing that can be said; each member of a list has its own."""
+    """Add the option for one request field; list fields are repeatable."""
     help_text = translate(row.help)
     if row.kind == FieldKind.FLAG:
         parser.add_argument(row.option, action="store_true", help=help_text)
@@ -62,7 +62,7 @@ def add_argument(parser: ActionsContainer, row: RequestField) -> None:
 
 
 def parse_fields(args: Namespace, rows: Mapping[str, RequestField]) -> dict[str, Any]:
-    """What was said on the command line, by the names of the request."""
+    """Return the parsed arguments keyed by request field name."""
     return {name: _field_value(args, row) for name, row in rows.items()}
 
 
@@ -84,7 +84,7 @@ def parse_cluster_request(args: Namespace) -> ClusterRequest:
 
 
 def _parse_aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
-    """`etcd1=store`: a further name of a member."""
+    """Parse member aliases such as `etcd1=store`."""
     names: dict[str, tuple[str, ...]] = {}
     for pair in pairs:
         member, equals, alias = pair.partition("=")
@@ -97,13 +97,13 @@ def _parse_aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
 
 
 def parse_label_pairs(pairs: Sequence[str]) -> dict[str, str]:
-    """`team=payments`: a label of the members' containers."""
+    """Parse container labels such as `team=payments`."""
     split = (pair.partition("=") for pair in pairs)
     return {name: value for name, _equals, value in split}
 
 
 def parse_option_pairs(pairs: Sequence[str]) -> dict[str, str | int | bool]:
-    """`heartbeat-interval=100` as the desk wants it; it judges the value."""
+    """Parse options such as `heartbeat-interval=100`; the action validates them."""
     options = {}
     for pair in pairs:
         key, equals, value = pair.partition("=")

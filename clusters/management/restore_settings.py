@@ -1,4 +1,4 @@
-"""The arguments of `restore-cluster` that define the new cluster."""
+"""Command-line arguments for restore, undo and recovery."""
 
 from argparse import Namespace
 

@@ -1,4 +1,4 @@
-"""Two ways to show progress: one line drawn anew, or lines one after another."""
+"""Progress displays: a redrawn bar for terminals, plain lines otherwise."""
 
 import shutil
 from collections.abc import Mapping
@@ -18,7 +18,7 @@ _LEVEL_PREFIXES: Mapping[str, str] = {"info": "", "warn": "! ", "error": "x "}
 
 
 class Output(Protocol):
-    """What Django's commands write to."""
+    """The output stream interface of Django commands."""
 
     def write(self, msg: str, *, ending: str | None = None) -> None: ...
     def flush(self) -> None: ...
@@ -30,7 +30,7 @@ def select_display(output: Output) -> ProgressDisplay:
 
 
 class LineDisplay:
-    """Each line of the log as it comes, with how many steps were done by then."""
+    """Prints each log line with the number of steps completed so far."""
 
     def __init__(self, output: Output) -> None:
         self.output = output
@@ -53,7 +53,7 @@ class LineDisplay:
 
 
 class BarDisplay:
-    """A bar that is drawn anew; only lines that matter stand above it."""
+    """Redraws a progress bar, printing only warnings and errors above it."""
 
     def __init__(self, output: Output) -> None:
         self.output = output
@@ -77,7 +77,7 @@ class BarDisplay:
 
 
 def format_bar(progress: OperationProgress) -> str:
-    """How far it is, what is being done, and for how long already."""
+    """Format the progress, the running steps and the elapsed time."""
     done, total = progress.steps_done, progress.steps_total
     filled = BAR_WIDTH * done // total if total else 0
     drawn = "#" * filled + "-" * (BAR_WIDTH - filled)
@@ -88,7 +88,7 @@ def format_bar(progress: OperationProgress) -> str:
 
 
 def _running_steps(progress: OperationProgress) -> str:
-    """The steps that run now: one kind with all its targets."""
+    """Describe the running steps, with their targets grouped by kind."""
     running: dict[str, list[str]] = {}
     for step in progress.steps:
         if step.state == StepState.RUNNING:

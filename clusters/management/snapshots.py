@@ -1,4 +1,4 @@
-"""Snapshots in a table, and how one is named on a command line."""
+"""The snapshot table and the argument that selects a snapshot."""
 
 from collections.abc import Sequence
 

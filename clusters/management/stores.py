@@ -45,7 +45,7 @@ def format_store_status(store: StoreRow) -> str:
 
 
 def usable_label(*, usable: bool | None) -> str:
-    """None: nobody has looked yet."""
+    """Return the status label; None means not checked yet."""
     if usable is None:
         return translate_code("unknown")
     return translate_code("usable" if usable else "unusable")

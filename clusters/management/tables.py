@@ -1,4 +1,4 @@
-"""Tables of aligned columns, also when a letter is two columns wide."""
+"""Aligned text tables that account for double-width characters."""
 
 import unicodedata
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ GAP = "  "
 
 
 def format_table(rows: Sequence[Sequence[str]]) -> list[str]:
-    """One line a row; the first row holds the headings."""
+    """Return one aligned line per row; the first row holds the headings."""
     widths = [max(map(display_width, column)) for column in zip(*rows, strict=True)]
     return [
         GAP.join(
@@ -25,12 +25,12 @@ def format_table(rows: Sequence[Sequence[str]]) -> list[str]:
 
 
 def display_width(text: str) -> int:
-    """How many columns of a terminal the words fill."""
+    """Return the number of terminal columns that the text fills."""
     return sum(_columns(char) for char in text)
 
 
 def truncate(text: str, columns: int) -> str:
-    """As much of the words as fits."""
+    """Return the longest prefix that fits in `columns`."""
     result = ""
     for char in text:
         columns -= _columns(char)
@@ -41,7 +41,7 @@ def truncate(text: str, columns: int) -> str:
 
 
 def shorten(text: str, columns: int) -> str:
-    """The words; when there is no room for all, their end is an ellipsis."""
+    """Truncate the text with an ellipsis if it does not fit."""
     return (
         text
         if display_width(text) <= columns
@@ -56,7 +56,7 @@ def _columns(char: str) -> int:
 
 
 def member_table(members: Sequence[MemberRow]) -> list[str]:
-    """What `etcdctl member list` and `endpoint status` show, and where it runs."""
+    """Format members like `etcdctl member list` and `endpoint status`, plus hosts."""
     headings = (
         _("NAME"),
         _("ID"),

@@ -1,4 +1,4 @@
-"""Commands that start an operation, and may wait for its end."""
+"""Base class for commands that start an operation and can wait for it."""
 
 from argparse import Namespace
 from collections.abc import Callable, Collection
@@ -22,11 +22,11 @@ WAIT_SECONDS = 900
 
 
 class OperationStartCommand(PanelCommand):
-    """Starts an operation; with `--wait` it ends when the operation does."""
+    """Starts an operation; with `--wait`, exits when the operation ends."""
 
-    # The ends that are what was asked for.
+    # The final states that count as success.
     expected_states: Collection[str] = (OperationState.SUCCEEDED.value,)
-    # Whether it is to stand still, and not to end.
+    # Whether the operation is expected to pause rather than end.
     expects_pause = False
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -45,15 +45,15 @@ class OperationStartCommand(PanelCommand):
         )
 
     def print_success(self, progress: OperationProgress) -> None:
-        """What is printed for people at the end that was wanted."""
+        """Print the result after the operation reached an expected state."""
         raise NotImplementedError
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:  # noqa: ARG002
-        """What programs learn besides the operation."""
+        """Return additional keys for the JSON output."""
         return {}
 
     def started_message(self) -> str:
-        """The sentence for what was started."""
+        """Return the message template that announces the operation."""
         return _("Requested: %(kind)s of %(cluster)s.")
 
     def outcome(self, progress: OperationProgress) -> str:
@@ -117,7 +117,7 @@ class OperationStartCommand(PanelCommand):
         return ExitCode.DONE if is_expected else ExitCode.FAILED
 
     def _report_paused(self, args: Namespace, progress: OperationProgress) -> ExitCode:
-        """Nothing more happens until a person says how it goes on."""
+        """Report that the operation is paused until a user resumes or cancels it."""
         if args.json:
             self.print_json({"operation": progress.id, **asdict(progress)})
         else:
@@ -131,7 +131,7 @@ class OperationStartCommand(PanelCommand):
     def _explain(
         self, progress: OperationProgress, write: Callable[[str], None]
     ) -> None:
-        """Why it is not done: what, what to do, and what shows it."""
+        """Print the outcome with its explanation, advice and evidence."""
         write(self.outcome(progress))
         for line in (progress.explanation, progress.advice):
             if line:

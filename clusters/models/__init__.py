@@ -1,4 +1,4 @@
-"""What is remembered: asked, being done and seen are three nouns."""
+"""Database models: desired state, operations in progress, and observed state."""
 
 from clusters.models.check import Check
 from clusters.models.cluster import Cluster, Member, PortLease

@@ -1,4 +1,4 @@
-"""A look outside before anything is decided, filled in line by line."""
+"""A preflight check, whose findings a worker stores as they come in."""
 
 import uuid
 from datetime import datetime, timedelta
@@ -14,7 +14,7 @@ LIFETIME = timedelta(hours=1)
 
 
 class CheckState(models.TextChoices):
-    """The life of a check."""
+    """The states of a preflight check."""
 
     QUEUED = "queued", _("queued")
     RUNNING = "running", _("running")
@@ -26,7 +26,7 @@ def _expiry() -> datetime:
 
 
 class Check(models.Model):
-    """Preflight lines for one definition that is not written yet; it expires."""
+    """The preflight findings for one unsaved cluster definition. Rows expire."""
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
     spec = models.JSONField()
@@ -56,7 +56,7 @@ class Check(models.Model):
         return f"{self.id}: {self.state}"
 
     def claim(self, owner: str, lease: timedelta) -> bool:
-        """Take the check, unless a living worker has it."""
+        """Claim the check; return False if it is done or another worker holds it."""
         free = models.Q(state=CheckState.QUEUED) | models.Q(
             state=CheckState.RUNNING, lease_until__lt=Now()
         )

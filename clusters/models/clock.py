@@ -8,13 +8,13 @@ from django.db.models.functions import Now
 
 
 def database_now(row: QuerySet) -> datetime:
-    """The time of the database, asked together with the one row that is given."""
+    """Return the database's time, queried through a single-row queryset."""
     now: datetime = row.values_list(Now(), flat=True).get()
     return now
 
 
 class DatabaseClock:
-    """Read from the database once, and carried on by a clock that does not jump."""
+    """The database's time, read once and advanced by the monotonic clock."""
 
     def __init__(self, row: QuerySet) -> None:
         self._database_time = database_now(row)

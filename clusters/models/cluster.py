@@ -1,4 +1,4 @@
-"""The definition of a cluster and of its members: what was asked."""
+"""The desired state of a cluster and its members, and their port leases."""
 
 import uuid
 from collections.abc import Iterable
@@ -25,7 +25,10 @@ from clusters.models.host import Host
 
 
 class Cluster(models.Model):
-    """A cluster as asked, never as observed. `generation` counts its changes."""
+    """A cluster's desired state, never its observed one.
+
+    `generation` counts its changes.
+    """
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4, editable=False)
     name = models.CharField(_("name"), max_length=40, unique=True)
@@ -57,10 +60,10 @@ class Cluster(models.Model):
     store_volume = models.CharField(
         _("volume of the store"), max_length=128, blank=True, editable=False
     )
-    # core.spec.ClusterSpec: the data that it has, and the definition before a restore
+    # The snapshot that its data came from, and its definition before the last restore
     snapshot = models.CharField(max_length=201, blank=True, editable=False)
     earlier = models.JSONField(null=True, editable=False)
-    # That of the panel, where the cluster has authentication on
+    # The panel's encrypted credentials, if the cluster has authentication enabled
     sealed_login = models.TextField(blank=True, editable=False)
     accepted = models.JSONField(_("accepted warnings"), default=list, blank=True)
     etcd_id = models.CharField(
@@ -69,7 +72,8 @@ class Cluster(models.Model):
     generation = models.PositiveIntegerField(_("generation"), default=1)
     old_data = models.JSONField(default=list, blank=True, editable=False)
     # When running members were last adopted (`at`), the IDs of the adopted instances
-    # and volumes (`objects`), and core.outdated.Outdated.unidentified
+    # and volumes (`objects`), and the volumes of members with unknown IDs
+    # (`unidentified`)
     adopted = models.JSONField(default=dict, blank=True, editable=False)
     replace_after = models.PositiveSmallIntegerField(
         _("replace lost members after (minutes)"),
@@ -133,11 +137,11 @@ class Cluster(models.Model):
 
     @property
     def login(self) -> EtcdLogin | None:
-        """LoginLostError when the key that sealed it is not known any more."""
+        """Return the credentials; LoginLostError if the secret key has changed."""
         return decrypt_login(self.sealed_login)
 
     def to_spec(self, members: "Iterable[Member] | None" = None) -> ClusterSpec:
-        """Its definition; who has read its `members` in their order hands them in."""
+        """Return the definition. Pass `members`, in order, if already loaded."""
         if members is None:
             members = self.members.select_related("host").order_by("ordinal")
         return ClusterSpec(
@@ -164,7 +168,7 @@ class Cluster(models.Model):
 
 
 class Member(models.Model):
-    """One etcd of a cluster, as asked."""
+    """The desired state of one etcd member."""
 
     cluster = models.ForeignKey(
         Cluster,
@@ -194,7 +198,7 @@ class Member(models.Model):
     aliases = models.JSONField(
         _("aliases on the network"), default=list, blank=True, editable=False
     )
-    # Of one that joined later (core.spec.MemberSpec)
+    # Set for members that joined later; see core.spec.MemberSpec
     etcd_id = models.CharField(max_length=16, blank=True, editable=False)
     volume = models.CharField(max_length=128, blank=True, editable=False)
     initial_cluster = models.TextField(blank=True, editable=False)
@@ -239,7 +243,7 @@ class Member(models.Model):
 
 
 class PortLease(models.Model):
-    """One port of one host, lent to one member."""
+    """One port of one host, allocated to one member."""
 
     host = models.ForeignKey(
         Host,

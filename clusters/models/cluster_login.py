@@ -1,4 +1,4 @@
-"""The panel's login to a cluster, as the database keeps it: only the panel reads it."""
+"""Encryption of the panel's etcd credentials for storage in the database."""
 
 from dataclasses import asdict
 
@@ -9,7 +9,7 @@ from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fiel
 
 
 class LoginLostError(BackendError):
-    """The secret key that sealed the login is not known any more."""
+    """The secret key that encrypted the credentials is no longer known."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -30,7 +30,7 @@ def encrypt_login(login: EtcdLogin) -> str:
 
 
 def decrypt_login(encrypted: str) -> EtcdLogin | None:
-    """None where there is none; LoginLostError when the key is another one by now."""
+    """Decrypt credentials; None if empty, LoginLostError if the key has changed."""
     try:
         fields = decrypt_fields(encrypted)
     except DecryptionError as error:

@@ -1,4 +1,4 @@
-"""A ticket as it is remembered: one token, one cluster, one attempt."""
+"""Discovery tokens. Each is valid for one attempt at creating one cluster."""
 
 import uuid
 from typing import ClassVar
@@ -14,7 +14,7 @@ from clusters.models.store import Store
 
 
 class TokenState(models.TextChoices):
-    """The life of a token; after use it is never offered again."""
+    """The states of a token. A used token is never offered again."""
 
     ASKED = "asked", _("requested")
     FRESH = "fresh", _("unused")
@@ -25,7 +25,7 @@ class TokenState(models.TextChoices):
 
 
 class DiscoveryToken(models.Model):
-    """A discovery URL (v2, public) or a token (v3), and who registered under it."""
+    """A discovery URL (v2, public) or token (v3), and its registered members."""
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
     mode = models.CharField(

@@ -1,4 +1,4 @@
-"""One line of an operation's log: numbered without gaps, stored, streamed."""
+"""The lines of an operation's log: numbered without gaps, stored, streamed."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -14,7 +14,7 @@ from clusters.models.operation import Operation
 
 
 class LogLevel(models.TextChoices):
-    """How much a line matters."""
+    """The severity of a log line."""
 
     INFO = "info", _("info")
     WARN = "warn", _("warning")
@@ -23,7 +23,7 @@ class LogLevel(models.TextChoices):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LogLine:
-    """A line before it has its number."""
+    """A log line that is not yet numbered or stored."""
 
     code: str
     text: Text
@@ -66,7 +66,7 @@ class Event(models.Model):
 
     @classmethod
     def first(cls, operation: Operation, *lines: LogLine) -> None:
-        """The lines that open the log of an operation just written."""
+        """Store the opening lines of a new operation's log."""
         count = len(lines)
         Operation.objects.filter(pk=operation.pk).update(last_event=count)
         operation.last_event = count
@@ -74,7 +74,7 @@ class Event(models.Model):
 
     @classmethod
     def write(cls, operation_id: Any, last: int, lines: Sequence[LogLine]) -> None:
-        """Store lines as the numbers up to `last`, which the caller has just taken."""
+        """Store lines with the numbers up to `last`, which the caller has reserved."""
         first = last - len(lines) + 1
         Event.objects.bulk_create(
             Event(

@@ -68,7 +68,7 @@ def adopt_folder(root: Path, folder_id: str = "") -> None:
 
 @transaction.atomic
 def _register(root: Path) -> bool:
-    """Under a lock, because processes that start together all try it."""
+    """Register the folder if it is the panel's, under a lock against startup races."""
     panel = Installation.objects.select_for_update().get()
     known = panel.snapshot_folder_id
     if known:
@@ -81,7 +81,7 @@ def _register(root: Path) -> bool:
 
 
 def _matches_index(root: Path) -> bool:
-    """A folder from before markers is recognised by the snapshots in it."""
+    """Recognize a folder that predates marker files by the snapshots in it."""
     rows = Snapshot.objects.filter(is_here=True, deleted_at=None)
     keys = list(rows.values_list("key", flat=True))
     with translate_os_errors(root):
@@ -89,7 +89,10 @@ def _matches_index(root: Path) -> bool:
 
 
 def _was_removed(root: Path, panel: Installation) -> bool:
-    """An unmounted disk leaves an empty folder or a dangling link instead."""
+    """Return whether the registered folder was deleted.
+
+    An unmounted disk leaves an empty folder or a dangling link instead.
+    """
     is_same_path = panel.snapshot_folder_location == _location(root)
     return is_same_path and not (root.is_symlink() or root.exists())
 

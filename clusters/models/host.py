@@ -1,4 +1,4 @@
-"""A place where members run."""
+"""Hosts, on which members run."""
 
 from typing import ClassVar
 
@@ -11,7 +11,7 @@ from clusters.models.installation import Installation
 
 
 class Host(models.Model):
-    """A Docker engine, or processes of this machine."""
+    """A Docker engine, or this machine running members as plain processes."""
 
     name = models.SlugField(_("name"), max_length=40, unique=True)
     kind = models.CharField(
@@ -31,7 +31,7 @@ class Host(models.Model):
         blank=True,
         help_text=_("Where images are pulled from. Default: as in the settings."),
     )
-    # The engine on which its members are; empty until it was seen.
+    # The ID of the Docker engine that has its members; empty until first observed.
     engine_id = models.CharField(max_length=120, blank=True, editable=False)
     created_at = models.DateTimeField(_("created"), auto_now_add=True)
 
@@ -55,7 +55,7 @@ class Host(models.Model):
 
     @classmethod
     def make_first(cls) -> None:
-        """The hosts that a new panel begins with; what was removed stays removed."""
+        """Create the default hosts of a new panel, once: removed ones stay removed."""
         with transaction.atomic():
             _row, is_new = Installation.objects.get_or_create(only=True)
             if is_new:

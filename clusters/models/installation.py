@@ -1,4 +1,4 @@
-"""Which panel this is: the mark on everything it makes."""
+"""The identity of this panel, which labels everything that it creates."""
 
 import uuid
 
@@ -31,6 +31,6 @@ class Installation(models.Model):
 
     @classmethod
     def mark(cls) -> str:
-        """The identity; made on first use, by whoever comes first."""
+        """Return the panel's ID, creating it on first use."""
         row, _is_new = cls.objects.get_or_create(only=True)
         return str(row.id)

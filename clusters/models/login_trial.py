@@ -1,4 +1,4 @@
-"""A login that somebody has typed, until a worker has tried it."""
+"""etcd credentials that a user entered, held until a worker has tested them."""
 
 import uuid
 from datetime import timedelta
@@ -12,12 +12,12 @@ from clusters.core.login import EtcdLogin
 from clusters.models.cluster import Cluster
 from clusters.models.cluster_login import LoginLostError, decrypt_login
 
-# Whoever asked has gone by then, and took no answer.
+# By then the request has stopped waiting for the result.
 LIFETIME = timedelta(minutes=1)
 
 
 class CredentialTestState(models.TextChoices):
-    """The life of a trial."""
+    """The states of a credential test."""
 
     ASKED = "asked", _("requested")
     KEPT = "kept", _("saved")
@@ -25,7 +25,10 @@ class CredentialTestState(models.TextChoices):
 
 
 class LoginTrial(models.Model):
-    """It goes as soon as whoever asked knows the answer; `problem` says why not."""
+    """One credential test, deleted once the request has read its result.
+
+    `problem` says why it failed.
+    """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
     cluster = models.ForeignKey(Cluster, on_delete=models.CASCADE, related_name="+")
@@ -49,13 +52,13 @@ class LoginTrial(models.Model):
 
     @property
     def login(self) -> EtcdLogin:
-        """LoginLostError when the key that sealed it is not known any more."""
+        """Return the credentials; LoginLostError if the secret key has changed."""
         found = decrypt_login(self.sealed_login)
         if found is None:
             raise LoginLostError
         return found
 
     def end(self, state: CredentialTestState, problem: object = None) -> bool:
-        """False when it was ended before, or nobody waits for it any more."""
+        """Store the result; return False if the test was finished or abandoned."""
         pending = LoginTrial.objects.filter(pk=self.pk, state=CredentialTestState.ASKED)
         return pending.update(state=state, problem=problem or {}) > 0

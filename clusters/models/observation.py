@@ -1,4 +1,4 @@
-"""What was last seen of a cluster, a member or a host, and since when."""
+"""The last observed state of a cluster, member, host or discovery store."""
 
 import uuid
 from typing import Any, ClassVar
@@ -28,14 +28,17 @@ _ONE_SUBJECT = _only("cluster") | _only("member") | _only("host") | _only("store
 
 
 def _condition(status: str, facts: dict[str, Any]) -> tuple[Any, ...]:
-    """A member stays `started` when it stops serving, and across a quick restart."""
+    """Return the values whose change resets `since`.
+
+    A member stays `started` when it stops serving, and across a quick restart.
+    """
     if status != MemberStatus.STARTED:
         return (status,)
     return status, facts.get("serves"), facts.get("started_at")
 
 
 class Observation(models.Model):
-    """The latest look at one thing; `since` is when its condition began."""
+    """The latest observation of one subject; `since` is when its condition began."""
 
     cluster = models.OneToOneField(
         Cluster, null=True, on_delete=models.CASCADE, related_name="observation"
@@ -76,8 +79,10 @@ class Observation(models.Model):
 
     @classmethod
     def began_at(cls, cluster_id: uuid.UUID) -> float:
-        """When a cluster's stored observation began, in Unix time by the database's
-        clock; 0 if unknown."""
+        """Return when a cluster's stored observation began, or 0 if unknown.
+
+        The value is Unix time by the database's clock.
+        """
         rows = cls.objects.filter(cluster_id=cluster_id)
         return float(
             (rows.values_list("facts", flat=True).first() or {}).get("began_at", 0)
@@ -85,7 +90,7 @@ class Observation(models.Model):
 
     @classmethod
     def outdated(cls, cluster: Cluster) -> OutdatedDefinition | None:
-        """Set if the last check found the cluster's definition outdated."""
+        """Return the differences if the last check found the definition outdated."""
         row = cls.objects.filter(cluster=cluster).first()
         return (
             OutdatedDefinition.from_facts(row.facts, cluster.generation)

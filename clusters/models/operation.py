@@ -1,4 +1,4 @@
-"""An operation: something being done to a cluster, or that was."""
+"""Operations: requested changes to a cluster, running or finished."""
 
 import uuid
 from collections.abc import Callable, Mapping
@@ -19,20 +19,20 @@ from clusters.models.cluster import Cluster
 
 
 class OperationState(models.TextChoices):
-    """The life of an operation. After an end nothing changes any more."""
+    """The states of an operation. Final states never change."""
 
     QUEUED = "queued", _("queued")
     RUNNING = "running", _("running")
     SUCCEEDED = "succeeded", _("succeeded")
-    FAILED = "failed", _("failed")  # something was touched; says what next
-    REJECTED = "rejected", _("rejected")  # a precondition; nothing was touched
+    FAILED = "failed", _("failed")  # after changes; advice says what next
+    REJECTED = "rejected", _("rejected")  # precondition failed; no changes
     CANCELLED = "cancelled", _("cancelled")
     NEEDS_OPERATOR = "needs_operator", _("needs an operator")
     ERRORED = "errored", _("errored")  # the panel has a bug
 
 
 ACTIVE_STATES = (OperationState.QUEUED.value, OperationState.RUNNING.value)
-# Ends that a person should know of, until somebody dismisses them.
+# Final states that are shown to users until dismissed.
 FAILED_STATES = (
     OperationState.FAILED.value,
     OperationState.REJECTED.value,
@@ -42,7 +42,7 @@ FAILED_STATES = (
 
 
 class OperationKind(models.TextChoices):
-    """What can be done to a cluster; `core/operations.py` says how each is treated."""
+    """The kinds of operation; `OPERATIONS` in `clusters.core` has their rules."""
 
     CREATE = "create", _("create")
     DELETE = "delete", _("delete")
@@ -70,12 +70,12 @@ class OperationKind(models.TextChoices):
     RECOVER = "recover", _("recover")
 
 
-# They only read: the panel begins them by itself, and they hold up nothing else.
+# These only read: the panel starts them automatically, and they block nothing else.
 READ_ONLY_KINDS = (OperationKind.SNAPSHOT.value, OperationKind.PROVE.value)
 
 
 class Via(models.TextChoices):
-    """Through which door it came."""
+    """The interface through which a request came."""
 
     FORM = "form", _("web")
     ADMIN = "admin", _("admin site")
@@ -85,11 +85,10 @@ class Via(models.TextChoices):
 
 
 class Operation(models.Model):
-    """One request and the frozen plan of it; it outlives its cluster.
+    """One request and its frozen plan. It outlives its cluster.
 
-    `fence` rises with each claim; every later write names (owner, fence), so that a
-    worker that lost its lease changes nothing more. Times that decide about leases
-    are the database's.
+    `fence` rises with each claim, and every later write matches on (owner, fence), so a
+    worker that lost its lease changes nothing. Lease times use the database's clock.
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
@@ -107,7 +106,7 @@ class Operation(models.Model):
         choices=OperationState.choices,
         default=OperationState.QUEUED,
     )
-    # The end a roll-back leads to
+    # The state that a running rollback leads to
     ending = models.CharField(_("pending result"), max_length=20, blank=True)
     code = models.CharField(_("code"), max_length=60, blank=True)
     explanation = models.JSONField(default=dict)
@@ -141,13 +140,13 @@ class Operation(models.Model):
     crashes = models.PositiveSmallIntegerField(_("crashes"), default=0)
     deadline = models.DateTimeField(_("deadline"), null=True)
     cancel_requested_at = models.DateTimeField(_("cancel requested"), null=True)
-    # A delete was asked, and not only an end
+    # The cancellation came from a request to delete the cluster
     removes = models.BooleanField(_("cancelled by a delete"), default=False)
     cancel_actor = models.CharField(_("cancelled by"), max_length=150, blank=True)
-    # Somebody wants it to stand still between two members; `paused_at`: it does
+    # Who requested a pause between two members; `paused_at` is set once it has paused
     pause_actor = models.CharField(_("paused by"), max_length=150, blank=True)
     paused_at = models.DateTimeField(_("paused at"), null=True)
-    # Before it stands still again, the latest member is to be as it was
+    # The latest member is to be rolled back before the operation pauses again
     takes_back = models.BooleanField(_("rolls back a member"), default=False)
     last_event = models.PositiveIntegerField(default=0)
 
@@ -194,7 +193,7 @@ class Operation(models.Model):
 
     @property
     def rules(self) -> OperationRules:
-        """How operations of this kind are treated."""
+        """Return the rules for this kind of operation."""
         return OPERATIONS[self.kind]
 
     @property
@@ -203,21 +202,21 @@ class Operation(models.Model):
 
     @property
     def can_cancel(self) -> bool:
-        """Whether a request to cancel would still be heeded."""
+        """Return whether a cancellation would still take effect."""
         if self.has_started_restored_members:
             return False
         return self.rules.can_cancel_once_begun or not self.touched
 
     @property
     def has_started_restored_members(self) -> bool:
-        """From then on, clients may write to the restored data."""
+        """Return whether clients may already have written to the restored data."""
         if self.kind not in {OperationKind.RESTORE, OperationKind.RECOVER}:
             return False
         starts = self.steps.filter(kind=StepKind.START_MEMBER, rollback=False)
         return starts.filter(started_at__isnull=False).exists()
 
     def overtaken_by(self) -> "Operation | None":
-        """A later operation of the same name that succeeded, if there is one."""
+        """Return a later successful operation for the same cluster name, if any."""
         later = Operation.objects.filter(
             cluster_name=self.cluster_name,
             created_at__gt=self.created_at,
@@ -231,7 +230,7 @@ class Operation(models.Model):
 
     @classmethod
     def claimable(cls) -> models.QuerySet[Self]:
-        """What a worker may take now: waiting, or left by an owner that is gone."""
+        """Return due operations that have no owner or whose lease has expired."""
         free = Q(owner="") | Q(lease_until__lt=Now())
         return cls.objects.filter(
             free, state__in=ACTIVE_STATES, paused_at=None, next_run_at__lte=Now()
@@ -245,10 +244,10 @@ class Operation(models.Model):
         *,
         crashed: bool = True,
     ) -> bool:
-        """Take the operation with one conditional update; False: somebody has it.
+        """Claim the operation with one conditional update; False if unavailable.
 
-        `before_commit` runs for the winner while nobody else can see the claim. An
-        owner whose lease expired counts as a crash, unless it is known to live.
+        `before_commit` runs for the winner before others can see the claim. An owner
+        whose lease expired counts as a crash, unless it is known to be alive.
         """
         with transaction.atomic():
             claimed = (
@@ -272,7 +271,7 @@ class Operation(models.Model):
         return bool(claimed)
 
     def held(self) -> models.QuerySet[Self]:
-        """This row, as long as this owner's lease on it holds."""
+        """Return a queryset that matches this row only while this lease is held."""
         return type(self).objects.filter(
             pk=self.pk, owner=self.owner, fence=self.fence, lease_until__gt=Now()
         )
@@ -285,10 +284,10 @@ class Operation(models.Model):
         request: Mapping[str, Any],
         **fields: Any,
     ) -> Self:
-        """Write a new operation; IntegrityError while another one is active.
+        """Create an operation; raise IntegrityError if another one is active.
 
-        `fields` says who asked and through which door. What is of no cluster has only
-        the name of one.
+        `fields` names the actor and the interface. For an operation without a cluster
+        row, pass a name as `target`.
         """
         cluster, name = (None, of) if isinstance(of, str) else (of, of.name)
         with transaction.atomic():
@@ -304,9 +303,10 @@ class Operation(models.Model):
     def release_left(
         cls, pk: uuid.UUID, owner: str, fence: int, *, crashed: bool = True
     ) -> bool:
-        """Free an operation whose owner has gone; a crash is counted.
+        """Release an operation whose owner is gone, counting a crash if `crashed`.
 
-        Who was rung for it may be the one that died: it can be rung for again at once.
+        The dead worker may have consumed its message, so it can be enqueued again at
+        once.
         """
         freed = cls.objects.filter(
             pk=pk, owner=owner, fence=fence, state__in=ACTIVE_STATES

@@ -1,4 +1,4 @@
-"""Places to which the panel copies snapshots, and what lies there."""
+"""Backup destinations and the snapshot copies stored there."""
 
 from dataclasses import asdict
 from datetime import timedelta
@@ -15,10 +15,10 @@ from clusters.models.snapshot import Snapshot
 
 
 class Place(models.Model):
-    """A folder or a bucket outside the panel.
+    """A backup destination: a folder or a bucket outside the panel.
 
-    `code` and `reason` say why it cannot be used; `looked_at` is None until it was
-    opened. One worker at a time works with it, until `busy_until`.
+    `code` and `reason` say why it is unusable; `looked_at` is None until it was first
+    opened. One worker at a time leases it, until `busy_until`.
     """
 
     name = models.SlugField(_("name"), max_length=40, unique=True)
@@ -64,7 +64,7 @@ class Place(models.Model):
 
     @property
     def secrets(self) -> DestinationSecrets:
-        """SealBrokenError when the key that sealed them is not known any more."""
+        """Return the secrets; DecryptionError if the secret key has changed."""
         return DestinationSecrets(**decrypt_fields(self.sealed_secrets))
 
     def seal_secrets(self, secrets: DestinationSecrets) -> Self:
@@ -72,7 +72,7 @@ class Place(models.Model):
         return self
 
     def hold(self, owner: str, lasts: timedelta) -> bool:
-        """Begin to work with it, or go on; False while somebody else does."""
+        """Acquire or renew the lease; return False if another owner holds it."""
         free = models.Q(busy_until=None) | models.Q(busy_until__lt=Now())
         owned = Place.objects.filter(free | models.Q(owner=owner), pk=self.pk)
         return bool(owned.update(owner=owner, busy_until=Now() + lasts))
@@ -86,7 +86,7 @@ class Place(models.Model):
 
 
 class PlaceCopy(models.Model):
-    """One snapshot at one place; `compared_at` says when it was read back whole."""
+    """One snapshot at one destination; `compared_at` is when it was read back."""
 
     place = models.ForeignKey(Place, on_delete=models.CASCADE, related_name="copies")
     snapshot = models.ForeignKey(
@@ -95,7 +95,7 @@ class PlaceCopy(models.Model):
     compared_at = models.DateTimeField(null=True)
     # Another panel wrote it. This one deletes it only after a user accepts a warning.
     is_foreign = models.BooleanField(default=False, db_default=False)
-    # What its manifest there said when last read or written; None if not read yet.
+    # The pin in its remote manifest when last read or written; None if not read yet.
     pinned = models.BooleanField(null=True)
 
     class Meta:

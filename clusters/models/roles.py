@@ -1,4 +1,4 @@
-"""What a user may do: all that there is, unless a restriction is stored."""
+"""User roles. A user may change anything unless a restriction is stored."""
 
 from enum import StrEnum
 from typing import ClassVar
@@ -10,7 +10,7 @@ from django.utils.translation import gettext_lazy as _
 
 
 class UserRole(StrEnum):
-    """Each role may do what those before it may."""
+    """The roles of users. Each includes the rights of the previous ones."""
 
     VIEWER = "look"
     OPERATOR = "change"
@@ -18,7 +18,7 @@ class UserRole(StrEnum):
 
 
 class Restriction(models.Model):
-    """One user who may look at everything and change nothing."""
+    """Marks a user as a viewer, who can see everything and change nothing."""
 
     user = models.OneToOneField(
         django_settings.AUTH_USER_MODEL,
@@ -39,9 +39,9 @@ class Restriction(models.Model):
 
 
 def is_viewer(user: AbstractBaseUser | AnonymousUser) -> bool:
-    """Whether a user may look and no more; asked of the database once a request.
+    """Return whether a user is a viewer, with one query per request.
 
-    A superuser is never restricted, so that nobody can be locked out by one row.
+    A superuser is never restricted, so that one row cannot lock everyone out.
     """
     if user.pk is None or getattr(user, "is_superuser", False):
         return False

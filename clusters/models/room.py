@@ -1,4 +1,4 @@
-"""The snapshots that retention decides on, and the room left under the disk cap."""
+"""The snapshots subject to retention, and the space left under the disk cap."""
 
 from collections import defaultdict
 from collections.abc import Collection
@@ -22,7 +22,7 @@ SnapshotsByCluster = dict[str, list[RetentionEntry]]
 
 
 class SnapshotCapacity:
-    """What new snapshots may occupy once the cap has deleted all that it may."""
+    """The space for new snapshots once the cap has deleted all that it may."""
 
     def __init__(self, clusters: SnapshotsByCluster, max_bytes: int) -> None:
         self._now = timezone.now().timestamp()
@@ -31,7 +31,9 @@ class SnapshotCapacity:
         self._free = max_bytes - used + sum(map(self._spare, self._capped.values()))
 
     def for_next(self, cluster_uuid: str, reason: SnapshotReason) -> int:
-        """A new scheduled snapshot may also displace its predecessor."""
+        """Return the bytes available; a scheduled snapshot may displace the last
+        one.
+        """
         snapshots = self._capped.get(cluster_uuid)
         if not snapshots:
             return self._free
@@ -46,14 +48,14 @@ class SnapshotCapacity:
 def get_available_bytes(
     cluster_uuid: str, max_bytes: int, reason: SnapshotReason = SnapshotReason.MANUAL
 ) -> int:
-    """How many bytes the next snapshot of a cluster may have."""
+    """Return the bytes available for a cluster's next snapshot."""
     return SnapshotCapacity(load_snapshots_by_cluster(), max_bytes).for_next(
         cluster_uuid, reason
     )
 
 
 def load_snapshots_by_cluster() -> SnapshotsByCluster:
-    """All snapshots that are not deleted, by cluster."""
+    """Return all snapshots that are not deleted, by cluster UUID."""
     rows = list(Snapshot.objects.filter(deleted_at=None))
     in_use = get_keys_in_use()
     clusters: SnapshotsByCluster = defaultdict(list)
@@ -63,7 +65,7 @@ def load_snapshots_by_cluster() -> SnapshotsByCluster:
 
 
 def get_keys_in_use() -> set[str]:
-    """Snapshots that an active operation reads or has taken."""
+    """Return the keys of snapshots that an active operation reads or has taken."""
     active = dict(
         Operation.objects.filter(state__in=ACTIVE_STATES).values_list("pk", "request")
     )
@@ -77,7 +79,7 @@ def get_keys_in_use() -> set[str]:
 
 
 def get_capped_clusters() -> set[str]:
-    """Clusters with a current schedule, and clusters that this panel deleted.
+    """Return clusters with a current schedule, and those this panel deleted.
 
     A cluster that the database merely does not know may still be running.
     """

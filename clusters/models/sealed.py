@@ -1,7 +1,7 @@
-"""Secrets at rest: what is kept in the database can not be read without the key.
+"""Encryption of the secrets that are stored in the database.
 
-The key comes from the panel's secret key, which is not in the database; an older one
-still opens what it sealed (SECRET_KEY_FALLBACKS).
+The key derives from the panel's secret key, which is not in the database. Older keys in
+SECRET_KEY_FALLBACKS can still decrypt.
 """
 
 import base64
@@ -20,7 +20,7 @@ _PURPOSE = b"etcdpanel discovery store"
 
 
 class DecryptionError(BackendError):
-    """The secret key that sealed this is not known any more."""
+    """The secret key that encrypted a value is no longer known."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -37,14 +37,14 @@ class DecryptionError(BackendError):
 
 
 def encrypt_fields(secrets: dict[str, Any]) -> str:
-    """The secrets as a text that only this panel can open; empty for none."""
+    """Encrypt the secrets into a string; empty if all values are empty."""
     if not any(secrets.values()):
         return ""
     return _build_fernet().encrypt(json.dumps(secrets).encode()).decode()
 
 
 def decrypt_fields(encrypted: str) -> dict[str, Any]:
-    """What was sealed; SealBrokenError when the key is another one by now."""
+    """Decrypt stored secrets; DecryptionError if the secret key has changed."""
     if not encrypted:
         return {}
     try:

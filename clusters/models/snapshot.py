@@ -1,4 +1,4 @@
-"""The index of all snapshots, so that they can be listed and found."""
+"""The database index of all snapshots."""
 
 import uuid
 from datetime import datetime, timedelta
@@ -12,18 +12,18 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.keeping import RetentionEntry
 from clusters.core.snapshots import Manifest, SnapshotReason
 
-# So that one place and name always has one ID, also when the database is a new one.
+# IDs derive from the snapshot's key, so they stay the same in a new database.
 _ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
 # The disk cap would otherwise evict a fetched snapshot before anybody can download it.
 _UNCAPPED_AFTER_FETCH = timedelta(hours=1)
 
 
 class Snapshot(models.Model):
-    """What one manifest says. The folder is the truth: this row follows it.
+    """The index row of one manifest. The snapshot folder is the source of truth.
 
-    What a person has decided goes the other way, and `is_settled` when the folder has
-    it: a row with `deleted_at` is shown no more, and goes with its files. One that is
-    not `is_here` has its files at another place (PlaceCopy).
+    User changes flow from the row to the folder, and `is_settled` is set once they are
+    applied. A row with `deleted_at` is hidden, and is removed with its files. If
+    `is_here` is false, the files are only at a destination (PlaceCopy).
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, editable=False)
@@ -38,7 +38,7 @@ class Snapshot(models.Model):
     proven_at = models.DateTimeField(_("verified"), null=True)
     deleted_at = models.DateTimeField(null=True, editable=False)
     is_settled = models.BooleanField(default=True, editable=False)
-    # Its files are in the panel's folder, and not only at another place.
+    # Its files are in the panel's folder, not only at a destination.
     is_here = models.BooleanField(default=True, editable=False)
     wanted_here = models.BooleanField(default=False, editable=False)
     # When it was last downloaded from a destination.
@@ -56,7 +56,7 @@ class Snapshot(models.Model):
         return self.key
 
     def as_taken(self, *, in_use: bool = False) -> RetentionEntry:
-        """What the rule must know of it."""
+        """Return the fields that retention rules need."""
         since = timezone.now() - _UNCAPPED_AFTER_FETCH
         is_uncapped = self.fetched_at is not None and self.fetched_at > since
         return RetentionEntry(

@@ -1,4 +1,4 @@
-"""How often the panel takes snapshots of a cluster by itself, and which it keeps."""
+"""The snapshot interval and retention rule of a cluster."""
 
 from typing import ClassVar
 
@@ -10,7 +10,7 @@ from clusters.models.cluster import Cluster
 
 
 class SnapshotSchedule(models.Model):
-    """Of one cluster. Where there is none, nothing is taken and nothing deleted."""
+    """One cluster's schedule. Without one, nothing is taken or deleted."""
 
     cluster = models.OneToOneField(
         Cluster,

@@ -1,4 +1,4 @@
-"""How large the database of a cluster was, at one moment of many."""
+"""Samples of a cluster's database size over time."""
 
 from typing import ClassVar
 
@@ -9,8 +9,10 @@ from clusters.models.cluster import Cluster
 
 
 class SpaceSample(models.Model):
-    """One sample. `every` is the resolution in seconds (core.space.RESOLUTIONS): those
-    of a fine one are kept for less time."""
+    """One size sample.
+
+    `every` is its resolution in seconds (see `RESOLUTIONS`); finer ones expire sooner.
+    """
 
     cluster = models.ForeignKey(
         Cluster,

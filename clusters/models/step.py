@@ -1,4 +1,4 @@
-"""One step of an operation's frozen plan and how it went."""
+"""The steps of an operation's frozen plan, with their results."""
 
 from typing import ClassVar
 
@@ -13,7 +13,7 @@ from clusters.models.operation import Operation
 
 
 class StepState(models.TextChoices):
-    """The life of a step."""
+    """The states of a step."""
 
     QUEUED = "queued", _("queued")
     RUNNING = "running", _("running")
@@ -26,7 +26,7 @@ OPEN_STEP_STATES = (StepState.QUEUED.value, StepState.RUNNING.value)
 
 
 class StepRecord(models.Model):
-    """One step: intent before the call, result after it."""
+    """One step. Its intent is stored before the call, its result after it."""
 
     operation = models.ForeignKey(
         Operation,
@@ -95,7 +95,7 @@ class StepRecord(models.Model):
 
 
 def is_applied(operation: Operation) -> bool:
-    """Whether all steps but the final write check have succeeded."""
+    """Return whether all steps but the final write check have succeeded."""
     unfinished = operation.steps.filter(rollback=False).exclude(
         state=StepState.SUCCEEDED
     )
@@ -103,7 +103,7 @@ def is_applied(operation: Operation) -> bool:
 
 
 def get_rolling_progress(operation: Operation) -> RolloutProgress:
-    """How far an operation is that changes one member after the other."""
+    """Return the progress of an operation that changes one member at a time."""
     if not operation.rules.progress_message or operation.plan is None:
         return RolloutProgress()
     steps = list(StepRecord.objects.filter(operation=operation, rollback=False))
@@ -116,7 +116,7 @@ def get_rolling_progress(operation: Operation) -> RolloutProgress:
 
 
 def reset_turn(operation: Operation, turn: Turn) -> None:
-    """Let the latest turn come once more; the log keeps how it went."""
+    """Requeue the steps from a member's turn onward; the log keeps their history."""
     steps = StepRecord.objects.filter(operation=operation, rollback=False)
     steps.filter(seq__gte=turn.first).update(
         state=StepState.QUEUED,

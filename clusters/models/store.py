@@ -1,4 +1,4 @@
-"""A discovery store: where members of clusters register to find one another."""
+"""Discovery stores, where members register to find one another."""
 
 from dataclasses import asdict
 from typing import ClassVar, Self
@@ -16,7 +16,7 @@ from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fiel
 
 
 class Store(models.Model):
-    """A store that the panel runs (as a cluster of one) or that is there already."""
+    """A discovery store: managed as a single-member cluster, or external."""
 
     name = models.SlugField(_("name"), max_length=40, unique=True)
     protocol = models.CharField(
@@ -79,12 +79,12 @@ class Store(models.Model):
 
     @property
     def access(self) -> StoreAccess:
-        """SealBrokenError when the key that sealed it is not known any more."""
+        """Return the credentials; DecryptionError if the secret key has changed."""
         return StoreAccess(**decrypt_fields(self.sealed_access))
 
     @property
     def lost_key(self) -> DecryptionError | None:
-        """Why its access can not be read, which need not stop all else."""
+        """Return the error, without raising it, if `access` cannot be decrypted."""
         try:
             decrypt_fields(self.sealed_access)
         except DecryptionError as error:

@@ -1,4 +1,4 @@
-"""A bearer token of a program; only a digest of it is stored."""
+"""API bearer tokens. Only their digests are stored."""
 
 from datetime import timedelta
 
@@ -25,12 +25,12 @@ class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
 
     @property
     def was_noted(self) -> bool:
-        """Whether its use was stored within the last minute."""
+        """Return whether a use was recorded within the last minute."""
         used = self.last_used
         return used is not None and timezone.now() - used < LAST_USED_INTERVAL
 
     def note_use(self) -> None:
-        """Store that it was used; at most once a minute, so that reads stay cheap."""
+        """Update `last_used`, at most once a minute so that reads stay cheap."""
         now = timezone.now()
         if self.was_noted:
             return
@@ -40,7 +40,7 @@ class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
         ApiToken.objects.filter(stale, pk=self.pk).update(last_used=now)
 
 
-# What knox defines has no words for people.
+# knox's fields have no translated verbose names.
 _VERBOSE_NAMES = {"user": _("user"), "created": _("created"), "expiry": _("expires")}
 for _field, _verbose_name in _VERBOSE_NAMES.items():
     ApiToken._meta.get_field(_field).verbose_name = _verbose_name  # noqa: SLF001 (public)

@@ -1,6 +1,6 @@
-"""Everything one may see; pages, admin site, REST and command line show the same.
+"""Read-only queries shared by the web UI, admin site, REST API and commands.
 
-Frozen views with sentences in the reader's language. Looking changes nothing.
+They return frozen view dataclasses with messages in the active language.
 """
 
 from clusters.queries.changes import MemberChange, member_change

@@ -1,4 +1,4 @@
-"""What a change of a cluster's members would do, and what stands against it."""
+"""Preview a change to a cluster's members: its plan and validation problems."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -57,7 +57,7 @@ _MEMBERSHIP_KINDS = {
     OperationKind.ALIGN,
 }
 _RELEASE_KINDS = {OperationKind.UPGRADE, OperationKind.DOWNGRADE}
-# With fewer members, a single lost disk can be the end of the data.
+# With fewer members, a single failed disk can lose the data.
 _SAFE_SIZE = 3
 _RUNNING_STATUSES = {
     MemberStatus.STARTED,
@@ -68,13 +68,13 @@ _RUNNING_STATUSES = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberChange:
-    """A change by what was last seen of the cluster.
+    """The preview of a member change, based on the last health check.
 
-    `joining` and `leaving` are members, `size` is the number of voters afterwards, and
-    `seconds` is about how long it takes. New members can run on any of the `get_eligible_hosts`;
-    `allocate_members` are not in the definition yet. The members run one release (`runs`), of
-    which `marks` warn, and another one afterwards (`version`); `way` leads there, and
-    on to the newest. `fingerprint` identifies the plan that a user confirms.
+    `joining` and `leaving` are member names, `size` is the number of voters afterwards,
+    and `seconds` is the estimated duration. `places` are the hosts that can take new
+    members; `newcomers` are not in the definition yet. `runs` is the current release
+    and `marks` its advisories; `version` is the target release, and `way` the path to
+    it and on to the newest. `fingerprint` identifies the plan that a user confirms.
     """
 
     cluster: str
@@ -102,14 +102,14 @@ class MemberChange:
 
     @property
     def word(self) -> str:
-        """What must be typed to confirm it; most changes need nothing."""
+        """Return the name to type as confirmation, or "" if none is needed."""
         if any(p.code == BREAKS_QUORUM and p.can_accept for p in self.problems):
             return self.cluster
         return self.member if self.kind == OperationKind.REMOVE else ""
 
 
 def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
-    """The plan, with all that stands against it; NotFoundError for strangers."""
+    """Return the plan and its problems; NotFoundError for unknown names."""
     cluster = find_cluster(name)
     spec, observed_members = cluster.to_spec(), _observed_members(cluster)
     if change_request.member:
@@ -189,8 +189,10 @@ def _release_fields(context: ChangeContext) -> dict[str, Any]:
 def _hosts_missing_image(
     context: ChangeContext, target: ClusterSpec
 ) -> tuple[str, ...]:
-    """The hosts that must get another release first, as far as it is known. Who has an
-    image of somebody's own is not."""
+    """Return the hosts known to need the target image first.
+
+    Custom images are not tracked, so a change of image counts for every host.
+    """
     if (
         context.change_request.kind == OperationKind.CONFIGURE
         and target.image != context.spec.image
@@ -232,7 +234,7 @@ def _observed_members(cluster: Cluster) -> ObservedMembers:
 def _build_request(
     context: ChangeContext,
 ) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
-    """Who is new, and what the operation is told."""
+    """Return the new members and the request for the operation."""
     if context.change_request.kind == OperationKind.ALIGN:
         return _align_request(context)
     if context.change_request.kind == OperationKind.CONFIGURE:
@@ -267,7 +269,7 @@ def _build_request(
 
 
 def _safety_snapshot(context: ChangeContext) -> Mapping[str, Any]:
-    """A store holds nothing that is worth it."""
+    """Request a safety snapshot, unless declined or the cluster is a store."""
     is_wanted = not (context.change_request.no_snapshot or context.spec.serves)
     return {"copies_first": SafetySnapshot.MUST.value} if is_wanted else {}
 
@@ -275,7 +277,7 @@ def _safety_snapshot(context: ChangeContext) -> Mapping[str, Any]:
 def _align_request(
     context: ChangeContext,
 ) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
-    """Somebody who was announced and never started may start here."""
+    """Build an align request, which can adopt members added but never started."""
     unknown_members, missing = (
         context.manual_changes["strangers"],
         context.manual_changes["missing"],
@@ -289,8 +291,10 @@ def _align_request(
 def _select_members(
     context: ChangeContext,
 ) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
-    """Who is new, and whom the operation is about. What an earlier change has left
-    half-way is finished, or goes."""
+    """Return the new members and the names of the existing ones affected.
+
+    Members that an earlier change left half-joined are completed or removed.
+    """
     spec, change_request = context.spec, context.change_request
     if change_request.member:
         return (), (change_request.member,)

@@ -1,4 +1,4 @@
-"""Preflight lines as they arrive."""
+"""Results of preflight checks, including those still running."""
 
 import uuid
 from dataclasses import dataclass
@@ -30,7 +30,7 @@ class CheckLine:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CheckView:
-    """One check; `blocked` when a line forbids the create."""
+    """One preflight check; `blocked` if a finding prevents the create."""
 
     id: str
     state: str
@@ -41,7 +41,7 @@ class CheckView:
 
     @property
     def needs_download(self) -> bool:
-        """An image or a binary is missing; the check does not try to download it."""
+        """Return whether an image or binary is missing; checks do not download."""
         return any(line.code in _DOWNLOADS for line in self.lines)
 
 
@@ -55,7 +55,7 @@ def check_view(check_id: uuid.UUID) -> CheckView:
 
 
 def check_for_plan(check_id: uuid.UUID, fingerprint: str) -> CheckView | None:
-    """The same; None when it has expired, or was made for another plan."""
+    """Return the check, or None if it has expired or belongs to another plan."""
     check = Check.objects.filter(pk=check_id, expires_at__gt=Now()).first()
     if check is None or ClusterSpec.from_json(check.spec).fingerprint() != fingerprint:
         return None

@@ -1,4 +1,4 @@
-"""One line of a list of clusters: what was asked, beside what was last seen."""
+"""Cluster list rows: each definition with its last observed state."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -33,7 +33,7 @@ PAGE_SIZE = 50
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class AdvisoryView:
-    """Something a person must know of this cluster, on every page of it."""
+    """An advisory about the cluster's etcd release, shown on all of its pages."""
 
     code: str
     text: str
@@ -42,7 +42,7 @@ class AdvisoryView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterRow:
-    """One line of the list. `is_held`: its operation is paused."""
+    """One cluster in a list. `is_held` means that its operation is paused."""
 
     name: str
     size: int
@@ -66,7 +66,7 @@ class ClusterRow:
 def cluster_list(
     *, after: str = "", search: str = "", state: str = "", limit: int = PAGE_SIZE
 ) -> tuple[tuple[ClusterRow, ...], str | None]:
-    """One page of clusters by name, and the name after which the next begins."""
+    """Return one page of clusters by name, and the cursor for the next page."""
     rows = with_observation().filter(serves="", name__gt=after).order_by("name")
     if search:
         rows = rows.filter(name__contains=search.lower())
@@ -91,7 +91,7 @@ def cluster_row(name: str) -> ClusterRow:
 
 
 def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
-    """Clusters with their members and hosts, and what was last seen of them."""
+    """Return clusters with their members, hosts and observations preloaded."""
     with_members = ("host", "observation") if of_members else ("host",)
     members = Member.objects.select_related(*with_members)
     rows = Cluster.objects.select_related(
@@ -102,13 +102,13 @@ def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
 
 
 def cluster_options(name: str) -> Mapping[str, Any]:
-    """The etcd options that were set; all others are etcd's own defaults."""
+    """Return the etcd options that were set; all others use etcd's defaults."""
     options: Mapping[str, Any] = find_cluster(name).options
     return options
 
 
 def container_settings(name: str) -> Mapping[str, Any]:
-    """What was set of the members' containers; nothing where they have none."""
+    """Return the container settings, or {} if the members are processes."""
     cluster = find_cluster(name)
     has_containers = HostKind(cluster.host_kind).capabilities.containers
     return {n: getattr(cluster, n) for n in SETTINGS} if has_containers else {}
@@ -137,7 +137,7 @@ def observed_facts(cluster: Cluster) -> Mapping[str, Any]:
 def row_fields(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
 ) -> list[dict[str, Any]]:
-    """The fields of a ClusterRow for each cluster, with its warnings."""
+    """Return the ClusterRow fields for each cluster, including its warnings."""
     warnings = cluster_warnings(clusters, running)
     return [
         base_row_fields(c, running.get(c.name)) | {"warnings": warnings[c.name]}
@@ -167,7 +167,7 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
 
 
 def serving_count(cluster: Cluster) -> int | None:
-    """None while it is not known, or was seen too long ago."""
+    """Return the number of serving members, or None if unknown or stale."""
     is_fresh = vars(cluster)["is_fresh"]
     return observed_facts(cluster).get("serving") if is_fresh else None
 

@@ -20,7 +20,7 @@ from clusters.queries.texts import translate
 
 # A scheduled snapshot waits for a running operation, and takes time itself.
 BACKUP_GRACE = timedelta(hours=1)
-# Workers take turns at the check, so one with another folder is not always seen.
+# Workers take turns at the check, so one with another folder shows up only at times.
 FOREIGN_FOLDER_SHOWN = timedelta(minutes=5)
 COPY_GRACE = timedelta(hours=6)
 
@@ -41,7 +41,7 @@ WarningIterator = Iterator[tuple[Cluster, ClusterWarning]]
 def cluster_warnings(
     clusters: Sequence[Cluster], running: Mapping[str, Operation]
 ) -> dict[str, tuple[ClusterWarning, ...]]:
-    """Warnings by cluster name, for rows of `with_observation`.
+    """Return warnings by cluster name, for rows from `with_observation`.
 
     The number of queries does not depend on the number of clusters.
     """
@@ -95,7 +95,7 @@ def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:
 
 
 def storage_state() -> dict[str, Subquery]:
-    """Annotations for `_storage_problems`, which saves it a query of its own."""
+    """Return annotations that save `_storage_problems` a query of its own."""
     panel = Installation.objects.all()
     since = timezone.now() - FOREIGN_FOLDER_SHOWN
     recent = panel.filter(foreign_folder_seen_at__gt=since)
@@ -106,7 +106,7 @@ def storage_state() -> dict[str, Subquery]:
 
 
 def _storage_problems(clusters: Sequence[Cluster]) -> WarningIterator:
-    """What workers have recorded about the snapshot folder, retention and the cap."""
+    """Yield the snapshot folder, retention and cap problems that workers recorded."""
     for cluster in clusters:
         if location := getattr(cluster, "foreign_folder", None):
             error, label = ForeignFolderError(location), say("wrong snapshot folder")
@@ -128,7 +128,7 @@ def _destination_problems(clusters: Sequence[Cluster]) -> WarningIterator:
 def _failing_destination(
     destination: Place, clusters: Sequence[Cluster]
 ) -> WarningIterator:
-    """It affects every cluster that has snapshots or a schedule."""
+    """Warn every cluster that has snapshots or a schedule."""
     what = say(
         "The backup destination {name} is failing. {why}",
         name=destination.name,
@@ -144,7 +144,7 @@ def _failing_destination(
 
 
 def _overdue_copies(destination: Place, clusters: Sequence[Cluster]) -> WarningIterator:
-    """A link that is too slow, or a mount that hangs, raises no error."""
+    """Warn about late copies, since a slow link or hung mount raises no error."""
     old = Snapshot.objects.filter(
         is_here=True, deleted_at=None, taken_at__lt=timezone.now() - COPY_GRACE
     )

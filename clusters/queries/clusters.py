@@ -1,4 +1,4 @@
-"""One cluster as its page shows it."""
+"""The full details of one cluster."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -30,10 +30,10 @@ from clusters.queries.texts import translate_stored
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DiscoveryView:
-    """How the members of a cluster met; what a mode does not have is empty.
+    """A cluster's discovery settings; fields of other modes are empty.
 
-    `url` is the discovery URL (v2, public), `token` that of v3; `zone_lines` are the
-    records of SRV.
+    `url` is the discovery URL (v2, public), `token` the v3 token, and `zone_lines` the
+    DNS SRV records.
     """
 
     place: str
@@ -50,13 +50,13 @@ class DiscoveryView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterPage(ClusterRow):
-    """All there is to know of one cluster.
+    """The definition, state, members and recent operations of one cluster.
 
-    `found_id` is another cluster ID with which all its members answer, to be accepted;
-    `went_back`: so are their data, which are older than what was seen before.
-    `can_align`: somebody has changed etcd's member list by hand.
-    `replace_after` counts minutes and `free_space_days` days, None for never;
-    `old_data` is what replaced members have left for a day.
+    `found_id` is a different cluster ID that all members report, and `went_back` means
+    that their data is older than previously observed; a user must accept either.
+    `can_align` means that etcd's member list was changed by hand. `replace_after` is in
+    minutes and `free_space_days` in days, None for never. `old_data` is the data of
+    replaced members, kept for a day.
     """
 
     generation: int
@@ -140,13 +140,13 @@ def cluster_page(name: str) -> ClusterPage:
 
 
 def _found_id(cluster: Cluster) -> str:
-    """Empty as soon as it was accepted, also before the next look."""
+    """Return the differing cluster ID, or "" as soon as it has been accepted."""
     found = str(observed_facts(cluster).get("found_id", ""))
     return found if found != cluster.etcd_id else ""
 
 
 def _endpoints(spec: ClusterSpec, members: tuple[MemberRow, ...]) -> tuple[str, ...]:
-    """Those of the voters, without ports that others answer at."""
+    """Return the voters' endpoints, except ports held by a foreign process."""
     taken = {
         member.name for member in members if member.cause == IssueCode.FOREIGN_PROCESS
     }
@@ -176,7 +176,7 @@ def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:
 
 
 def _failures_tolerated(cluster: Cluster) -> int:
-    """More failures, as it is now; while that is not known, as it was asked."""
+    """Return how many more members may fail; from the size if health is unknown."""
     serving = serving_count(cluster)
     if serving is None:
         return failures_survived(cluster.size)

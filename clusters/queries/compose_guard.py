@@ -1,6 +1,6 @@
-"""Looks at each part of a YAML text before anything is made of it.
+"""Validate YAML events before any values are built from them.
 
-An alias stands for a whole branch: a few lines may stand for billions of values.
+An alias stands for a whole subtree, so a few lines can expand to billions of values.
 """
 
 import re
@@ -27,7 +27,7 @@ _TAB = re.compile(r"\n *\t")
 
 @dataclass(slots=True)
 class _OpenCollection:
-    """A collection that is being read: how large and deep it is up to now."""
+    """A collection being parsed, with its size and depth so far."""
 
     is_mapping: bool
     anchor: str | None
@@ -39,14 +39,14 @@ class _OpenCollection:
 
 @dataclass(frozen=True, slots=True)
 class CurlyQuotedValue:
-    """A value that begins with a typographic quotation mark, and where it stands."""
+    """A value that starts with a curly quote, and the error message to report."""
 
     value: str
     reason: Text
 
 
 class YamlGuard:
-    """Refuses what is too large, too deep, or certainly meant otherwise."""
+    """Rejects YAML that is too large, too deep, or clearly a mistake."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -57,7 +57,7 @@ class YamlGuard:
         self._has_unreadable = UNREADABLE in text
 
     def check_event(self, event: yaml.Event) -> None:
-        """Called once for each event, in the order of the text."""
+        """Check one parser event. Call this for every event, in order."""
         self.mark = event.start_mark
         self._check_tag(event)
         match event:
@@ -86,7 +86,7 @@ class YamlGuard:
                 return
 
     def _check_characters(self, event: yaml.ScalarEvent) -> None:
-        """What no program means, though YAML takes it for a part of the value."""
+        """Catch invalid UTF-8, curly quotes and tab indentation inside a value."""
         start: Any = event.start_mark
         end: Any = event.end_mark
         if self._has_unreadable:
@@ -111,7 +111,7 @@ class YamlGuard:
                 )
 
     def _check_key(self, value: str | None) -> None:
-        """Keys are scalars, and none comes twice."""
+        """Require mapping keys to be scalars and unique."""
         if not self.open:
             return
         parent = self.open[-1]
@@ -142,7 +142,7 @@ class YamlGuard:
             self._fail(say("More than {most} levels.", most=MAX_DEPTH))
 
     def _check_tag(self, event: yaml.Event) -> None:
-        """Compose passes over tags that begin with one `!`; so does the loader."""
+        """Reject unknown tags, but allow those starting with `!`, as Compose does."""
         tag = getattr(event, "tag", None)
         if tag and tag not in _KNOWN_TAGS and not tag.startswith("!"):
             self._fail(say("The tag {tag} is not supported.", tag=quote(tag, 80)))
@@ -160,7 +160,7 @@ def raise_compose_error(code: str, text: Text) -> NoReturn:
 
 
 def raise_line_error(number: int, reason: Text) -> NoReturn:
-    """`number` counts from 0, as marks do."""
+    """Raise an error for a line; `number` is zero-based, like PyYAML's marks."""
     message = say("Line {line}: {reason}", line=number + 1, reason=reason)
     raise_compose_error("compose_not_yaml", message)
 

@@ -1,4 +1,4 @@
-"""Reads YAML as Docker Compose does, with every scalar as the text a container gets."""
+"""YAML loader that reads scalars as the strings Compose passes to containers."""
 
 import re
 from typing import Any
@@ -12,7 +12,7 @@ _RESET = "!reset"
 
 
 class ComposeLoader(yaml.SafeLoader):
-    """Texts, yes and no, nothing, and merge keys; no other kind of value."""
+    """Loads only strings, booleans, nulls and merge keys, besides collections."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
@@ -24,7 +24,7 @@ class ComposeLoader(yaml.SafeLoader):
         return event
 
     def scan_to_next_token(self) -> None:
-        """PyYAML passes over blanks alone; a tab, too, may follow a token."""
+        """Also skip tabs after a token; PyYAML skips only spaces."""
         super().scan_to_next_token()
         while self.peek() == "\t" and (self.flow_level or not self.allow_simple_key):
             while self.peek() == "\t":
@@ -32,7 +32,7 @@ class ComposeLoader(yaml.SafeLoader):
             super().scan_to_next_token()
 
     def scan_plain_spaces(self, indent: int, start_mark: Any) -> list[str]:
-        """The same within a value: `etcd<tab>--name a`."""
+        """Also allow tabs inside a plain value: `etcd<tab>--name a`."""
         length = 0
         while self.peek(length) in {" ", "\t"}:
             length += 1
@@ -44,7 +44,7 @@ class ComposeLoader(yaml.SafeLoader):
         )
 
     def compose_node(self, parent: Any, index: Any) -> Any:
-        """An anchor may be given again; what went before keeps what it stood for."""
+        """Allow an anchor to be redefined; earlier aliases keep the old value."""
         event = self.peek_event()  # type: ignore[no-untyped-call]  # the same
         if not isinstance(event, yaml.AliasEvent):
             self.anchors.pop(event.anchor, None)
@@ -66,7 +66,7 @@ def _number(loader: ComposeLoader, node: yaml.ScalarNode) -> str:
 
 
 def _tagged(loader: ComposeLoader, _: str, node: yaml.Node) -> Any:
-    """`!override` tells how files are put together; here is one alone."""
+    """Ignore tags like `!override`, which matter only when files are merged."""
     if isinstance(node, yaml.MappingNode):
         return loader.construct_mapping(node, deep=True)
     if isinstance(node, yaml.SequenceNode):

@@ -1,7 +1,7 @@
-"""Typographic quotation marks, which YAML takes for letters of a value.
+"""Reject curly quotes, which YAML reads as part of a value.
 
-They stop an import only where an etcd service is told something: a label or another
-program may well have them.
+They stop an import only in an etcd service's settings or a top-level key; labels and
+other services may legitimately contain them.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ def reject_curly_quotes(
     curly_quoted: Sequence[CurlyQuotedValue],
     repository: str,
 ) -> None:
-    """SpecError for the first of them that etcd, or the file as a whole, depends on."""
+    """Raise SpecError for the first such value in etcd services or top-level keys."""
     if not curly_quoted:
         return
     used = {*document, *_etcd_service_strings(document, repository)}
@@ -36,15 +36,13 @@ def _etcd_service_strings(
     document: Mapping[str, Any], repository: str
 ) -> Iterator[str]:
     for name, body in read_services(document, ImportNotes()).items():
-        # Known by what was meant: the mark may stand in the name of its image.
+        # Strip the quotes first, since they may be in the image name.
         if (
             classify_service(name, _strip_curly_quotes(body), repository)
             != ServiceKind.OTHER
         ):
             yield name
-            used_keys = HANDLED_KEYS - {
-                "labels"
-            }  # these are for people and other programs
+            used_keys = HANDLED_KEYS - {"labels"}  # labels do not configure etcd
             yield from _strings(
                 {k: value for k, value in body.items() if k in used_keys}
             )

@@ -1,4 +1,4 @@
-"""The text of a Compose file and the data in it; texts may be hostile."""
+"""Parse untrusted Compose YAML, and write Compose files."""
 
 import re
 from typing import Any
@@ -18,7 +18,7 @@ from clusters.queries.compose_loader import ComposeLoader
 from clusters.queries.compose_quotes import reject_curly_quotes
 
 MAX_COMPOSE_SIZE = 256 * 1024
-# As the file may lie on disk: with four bytes a letter, and a mark before them.
+# Size on disk: up to four bytes per character, plus a byte order mark.
 MAX_FILE_BYTES = 4 * MAX_COMPOSE_SIZE + 4
 _PLAIN_KEY = re.compile(r"[a-z][a-z0-9_-]*")
 _YAML_KEYWORDS = frozenset(
@@ -27,10 +27,10 @@ _YAML_KEYWORDS = frozenset(
 
 
 def load_compose(text: str, repository: str = "") -> dict[str, Any]:
-    """The document; SpecError says at which line and column it can not be read.
+    """Parse a Compose file; SpecError gives the line and column of an error.
 
-    Numbers are texts, as Compose hands them to a container. `repository` is where this
-    panel's image comes from: by it, too, etcd's services are known.
+    Numbers stay strings, as Compose passes them to a container. `repository` is this
+    panel's etcd image repository, which also identifies etcd services.
     """
     if len(text.encode(errors="replace")) > MAX_COMPOSE_SIZE:
         message = say(
@@ -58,7 +58,7 @@ def load_compose(text: str, repository: str = "") -> dict[str, Any]:
 
 
 def dump_compose(document: dict[str, Any], comments: tuple[str, ...] = ()) -> str:
-    """The file, with every text in quotes: no reader takes one for anything else."""
+    """Dump YAML with all strings quoted, so no parser reads them as other types."""
     body = yaml.dump(
         document,
         Dumper=_Dumper,
@@ -67,7 +67,7 @@ def dump_compose(document: dict[str, Any], comments: tuple[str, ...] = ()) -> st
         allow_unicode=True,
         width=10_000,
     )
-    # Where it is meant, it is written as an escape: else it stands for a lost letter.
+    # Escape an intended U+FFFD; a literal one is taken for a decoding error.
     body = body.replace(UNREADABLE, "\\uFFFD")
     return "".join(f"# {line}\n" for line in comments) + body
 
@@ -81,7 +81,7 @@ def _describe_error(text: str, error: yaml.MarkedYAMLError) -> Text:
 
 
 class _Dumper(yaml.SafeDumper):
-    """Texts in double quotes, keys without; no aliases."""
+    """Double-quotes strings, leaves plain keys unquoted and writes no aliases."""
 
     def ignore_aliases(self, data: object) -> bool:  # noqa: ARG002 (PyYAML's name)
         return True

@@ -1,4 +1,4 @@
-"""What a confirmation shows of a planned change, and a hash that identifies it."""
+"""The changed settings and plan fingerprint shown when confirming a change."""
 
 import hashlib
 import json
@@ -19,7 +19,7 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, slots=True)
 class SettingChange:
-    """One setting before and after a change, in the reader's language."""
+    """One setting before and after a change, in the active language."""
 
     name: str
     old: str
@@ -29,7 +29,7 @@ class SettingChange:
 def setting_changes(
     spec: ClusterSpec, request: Mapping[str, Any], size: int
 ) -> tuple[SettingChange, ...]:
-    """The settings that an operation with this request changes."""
+    """Return the settings that an operation with this request changes."""
     rows: list[tuple[str, Any, Any]] = [
         (_("Members"), spec.size, size),
         (_("Version"), spec.version, request.get("version_then", spec.version)),
@@ -51,7 +51,7 @@ def setting_changes(
 def plan_fingerprint(
     cluster: Cluster, tolerance: FaultTolerance, plan: Mapping[str, Any]
 ) -> str:
-    """Differs when the cluster, its fault tolerance or the planned result does."""
+    """Hash the cluster's generation, its fault tolerance and the planned result."""
     parts = [str(cluster.pk), cluster.generation, asdict(tolerance), dict(plan)]
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:32]
 

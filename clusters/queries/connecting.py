@@ -1,4 +1,4 @@
-"""How programs reach a cluster from containers of their own."""
+"""Connection details for clients that run in other containers."""
 
 from dataclasses import dataclass
 
@@ -11,16 +11,16 @@ from clusters.core.joining import (
 from clusters.core.spec import CLIENT_PORT, ClusterSpec
 from clusters.queries.compose_text import dump_compose
 
-# What a service is called in lines that are for nobody's file yet.
+# Placeholder service name in the example Compose snippet.
 APP = "app"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ContainerAccess:
-    """What a program in a container needs to know.
+    """The details that a client in a container needs to connect.
 
-    `compose` are the lines for its Compose file, empty when it needs none; `aliases`
-    lead to members, too; `etcdctl` runs in the container of a member.
+    `compose` holds the lines for its Compose file, empty if none are needed. `aliases`
+    are other URLs of the members. `etcdctl` runs in a member's container.
     """
 
     network: str
@@ -33,9 +33,9 @@ class ContainerAccess:
 def container_access(
     spec: ClusterSpec, endpoints: tuple[str, ...] | None = None
 ) -> ContainerAccess:
-    """On the members' network; or on that of the machine whose processes they are.
+    """Return access via the members' network, or the host network for processes.
 
-    There only `endpoints` are theirs, when others answer at some of their ports.
+    For processes, `endpoints` excludes any ports held by foreign processes.
     """
     if endpoints is None:
         endpoints = tuple(spec.endpoint(member) for member in spec.voters)
@@ -61,7 +61,7 @@ def container_access(
 
 
 def _etcdctl(spec: ClusterSpec) -> str:
-    """Official images have etcdctl, and copies of them; of others it is not known."""
+    """Return an example command, or "" for an image not known to have etcdctl."""
     if spec.image and not looks_like_etcd(parse_service_image(spec.image)):
         return ""
     return f"docker exec {spec.instance(spec.voters[0])} etcdctl put hello world"

@@ -1,4 +1,4 @@
-"""A cluster in forms that run without the panel."""
+"""Export a cluster in formats that run without the panel."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -16,17 +16,17 @@ from clusters.queries.compose_text import dump_compose
 from clusters.queries.offers import host_candidates
 from clusters.queries.texts import translate
 
-# Where a cluster has no domain of its own; nobody else can have names below it.
+# Fallback for clusters without a domain; nobody can register names under it.
 _DOMAIN = "internal"
-# Of a comment, so that it is seen whole beside the file.
+# Comment width, so that comments fit in the file preview.
 _COLUMNS = 84
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Export:
-    """One export: each file with its name, and the media type of all of them.
+    """The named files of an export and their shared media type.
 
-    It goes on with the data only where that is in volumes.
+    `keeps_data` is true only if the data is in volumes, which the export reuses.
     """
 
     format: str
@@ -36,14 +36,14 @@ class Export:
 
     @property
     def text(self) -> str:
-        """All of it as one text; several files follow one another."""
+        """Return all files concatenated as one text."""
         if len(self.files) == 1:
             return self.files[0][1]
         return "\n".join(f"# {name}\n{text}" for name, text in self.files)
 
 
 def export_cluster(name: str, format_name: str) -> Export:
-    """The cluster as `compose`, `commands`, `systemd` or `zone`."""
+    """Export the cluster as `compose`, `commands`, `systemd` or `zone`."""
     if format_name not in FORMATS:
         text = say("Choose one of: {names}.", names=", ".join(FORMATS))
         raise SpecError([Problem(field="format", code="format_unknown", text=text)])
@@ -67,7 +67,7 @@ def _repository(spec: ClusterSpec) -> str:
 
 
 def _compose(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
-    """One file for each engine: a Compose file is for one."""
+    """Write one file per host, since a Compose file targets one engine."""
     if len(spec.hosts) == 1:
         comments = _comments(spec, compose_up_command(spec))
         text = dump_compose(export_compose(spec, repository=repository), comments)
@@ -85,7 +85,7 @@ def _compose(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
 
 
 def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
-    """What the file is, the line that starts it, and what has to be done before."""
+    """Return the header comment: title, start command and preparation steps."""
     title = say(
         "The cluster {name}, etcd {version}. It runs without the panel:",
         name=spec.name,
@@ -117,8 +117,11 @@ def _systemd(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
 
 
 def _zone(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:  # noqa: ARG001 (as every writer)
-    """The records of its domain. A cluster without one gets those by which clients
-    find the members, at the addresses and ports that the hosts publish."""
+    """Write the DNS zone of the cluster's domain.
+
+    A cluster without a domain gets only client records, pointing at the addresses and
+    ports that the hosts publish.
+    """
     zone = build_zone(spec)
     if zone.domain:
         lines = zone_lines(zone)

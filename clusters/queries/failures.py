@@ -1,4 +1,4 @@
-"""Operations that failed, until a newer one of the cluster or a person settles them."""
+"""Failed operations that were neither dismissed nor followed by a newer one."""
 
 from dataclasses import dataclass
 
@@ -13,7 +13,7 @@ DEFAULT_LIMIT = 20
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Failures:
-    """The newest ones, and how many there are in all."""
+    """The newest failures and the total count."""
 
     rows: tuple[OperationRow, ...]
     count: int
@@ -24,7 +24,7 @@ class Failures:
 
 
 def open_failures(limit: int = DEFAULT_LIMIT) -> Failures:
-    """One a cluster: of its operations the newest counts."""
+    """Return the undismissed failures that are their cluster's latest operation."""
     newer = Operation.objects.filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
     )

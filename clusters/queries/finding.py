@@ -1,4 +1,4 @@
-"""Find an operation or a snapshot by what a person would type for it."""
+"""Find an operation or a snapshot by ID, ID prefix or cluster name."""
 
 import re
 import uuid
@@ -12,9 +12,9 @@ _ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
 
 def find_operation(reference: str) -> uuid.UUID:
-    """By its ID, by at least four characters that begin it, or by its cluster's name.
+    """Find an operation by ID, a prefix of 4 or more characters, or cluster name.
 
-    A cluster's name stands for its newest operation: the running one, if there is one.
+    A cluster name means its newest operation, which is the running one if there is one.
     """
     found = _operations_with_prefix(reference.lower())
     if len(found) > 1:
@@ -38,7 +38,7 @@ def find_operation(reference: str) -> uuid.UUID:
 
 
 def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
-    """The same for snapshots: a cluster's name stands for its newest one."""
+    """Find a snapshot by ID or ID prefix; a cluster name means its newest one."""
     snapshots = Snapshot.objects.filter(deleted_at=None)
     is_prefix = _ID_PREFIX.fullmatch(reference.lower())
     rows = (
@@ -61,7 +61,9 @@ def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
 
 
 def _newest_snapshot(name: str) -> list[uuid.UUID]:
-    """The name of an existing cluster never stands for another cluster's snapshot."""
+    """Return the newest snapshot, never that of a former cluster if the name is
+    reused.
+    """
     named = Snapshot.objects.filter(deleted_at=None, cluster_name=name)
     named = named.order_by("-taken_at", "-pk")
     cluster = Cluster.objects.filter(name=name).first()

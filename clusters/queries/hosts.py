@@ -1,4 +1,4 @@
-"""Places where members run, and whether they can be used."""
+"""Hosts with their status, etcd versions and free disk space."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -14,13 +14,13 @@ from clusters.core.spec import HostKind
 from clusters.models import Host, Operation
 from clusters.queries.texts import translate
 
-# Below this share of its size a disk is low, or without room for so many members.
+# A disk is low below this free fraction, or without space for this many members.
 _LOW_DISK_FRACTION, _MIN_MEMBER_CAPACITY = 0.1, 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OrphanRow:
-    """A thing of this panel that belongs to no cluster."""
+    """A resource created by this panel that belongs to no cluster."""
 
     kind: str
     name: str
@@ -30,9 +30,9 @@ class OrphanRow:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostView:
-    """One host. `usable` is None until it was looked at; sizes are in bytes.
+    """One host. `usable` is None until the first check; sizes are in bytes.
 
-    `room` is for how many more members there is disk space.
+    `room` is the number of additional members that fit on its disk.
     """
 
     name: str
@@ -59,7 +59,7 @@ class HostView:
 
     @property
     def is_disk_low(self) -> bool:
-        """Nearly full, or without room for the next cluster."""
+        """Return whether the disk is nearly full or too small for another cluster."""
         if self.disk_free is None or self.room is None:
             return False
         return (
@@ -69,7 +69,7 @@ class HostView:
 
     @property
     def disk_used(self) -> int:
-        """In percent; 0 when the size is not known."""
+        """Return the used percentage, or 0 if the size is unknown."""
         if self.disk_free is None or not self.disk_size:
             return 0
         return round(100 * (1 - self.disk_free / self.disk_size))
@@ -80,7 +80,7 @@ def host_list() -> tuple[HostView, ...]:
 
 
 def host_rows() -> tuple[Host, ...]:
-    """Every host with its last observation and the number of its members."""
+    """Return every host with its last observation and its member count."""
     rows = Host.objects.select_related("observation").annotate(count=Count("members"))
     return tuple(rows.order_by("name"))
 
@@ -90,7 +90,7 @@ def host_views(rows: Iterable[Host]) -> tuple[HostView, ...]:
 
 
 def operation_hosts(operation: Operation) -> tuple[str, ...]:
-    """The hosts that a create was given or that were chosen; none for other kinds."""
+    """Return a create's requested or chosen hosts; () for other operations."""
     return tuple(dict.fromkeys(operation.request.get("hosts", ())))
 
 

@@ -1,4 +1,4 @@
-"""What a Compose file would make, before anything is written."""
+"""Preview the cluster that a Compose file would create."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -31,7 +31,7 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ImportLine:
-    """One sentence about a place in the file, such as `etcd1, etcd2: ports`."""
+    """A note about one location in the file, such as `etcd1, etcd2: ports`."""
 
     place: str
     text: str
@@ -39,13 +39,12 @@ class ImportLine:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ImportView:
-    """What was understood, what will differ and what was not understood.
+    """The parts of a Compose file that were understood, changed or ignored.
 
-    `request` is None when `problems` stop it. `needs_renewal`: the token in the file
-    can not be kept. `volumes` are the names of the volumes that will be made.
-    `join_network_snippet` are lines for the file, with which the programs beside etcd reach the
-    cluster; empty when they need none.
-    `needed` is the `.env` again with nothing but the variables that were needed.
+    `request` is None if there are `problems`. `needs_renewal` means that the file's
+    discovery token cannot be reused. `volumes` are the volumes to be created. `joining`
+    holds lines to add to the file so that its other services reach the cluster, empty
+    if none are needed. `needed` is the `.env` reduced to the variables that were used.
     """
 
     request: ClusterRequest | None
@@ -72,10 +71,10 @@ def read_import(  # noqa: PLR0913 (a form's answers, and what was read for it al
     service: str = "",
     environment: ProvisioningEnvironment | None = None,
 ) -> ImportView:
-    """Read a file for these hosts. What is wrong with it is in the view.
+    """Read a Compose file for these hosts; problems are returned in the view.
 
-    `env_file` is the text of the `.env` beside it, of which etcd's services take what
-    they ask for; the rest is forgotten here.
+    `env_file` is the text of its `.env`. Only variables that etcd services use are
+    kept.
     """
     environment = environment or load_environment()
     used: Mapping[str, str] = {}
@@ -129,7 +128,7 @@ def _network_snippet(reading: ComposeImportResult) -> str:
 def _document(
     text: str, env_file: str, repository: str
 ) -> tuple[Mapping[str, object], Mapping[str, str]]:
-    """The file with the values of its `.env`, and which of them were needed."""
+    """Return the document with `.env` values substituted, and the values used."""
     if len(env_file) > MAX_COMPOSE_SIZE:
         message = say(
             "The .env is larger than {most} KiB.", most=MAX_COMPOSE_SIZE // 1024
@@ -165,7 +164,7 @@ def _resolve_token(
 
 
 def _used_tokens(reading: ComposeImportResult) -> frozenset[str]:
-    """Of the file's URL and token, those that this panel knows to be used."""
+    """Return the file's discovery URL and token if they are known to be used."""
     named = [a for a in (reading.discovery_url, reading.discovery_token) if a]
     rows = DiscoveryToken.objects.filter(address__in=named)
     rows = rows.exclude(state__in=(TokenState.FRESH, TokenState.ASKED))

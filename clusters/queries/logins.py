@@ -1,4 +1,4 @@
-"""The login that the panel has to a cluster; nobody is ever shown the password."""
+"""The panel's etcd credentials for a cluster, without the password."""
 
 from dataclasses import dataclass
 
@@ -9,8 +9,10 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CredentialsView:
-    """`user` is empty when there is none. `reason` says why it cannot be used, and
-    `cure` what to do."""
+    """The etcd `user`, empty if none is set.
+
+    `reason` says why the credentials are unusable, and `cure` what to do.
+    """
 
     user: str = ""
     reason: str = ""
@@ -18,7 +20,7 @@ class CredentialsView:
 
 
 def cluster_credentials(name: str) -> CredentialsView:
-    """NotFoundError when there is no such cluster."""
+    """Return the credentials' status; NotFoundError for an unknown cluster."""
     try:
         credentials = find_cluster(name).login
     except LoginLostError as error:

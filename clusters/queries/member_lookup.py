@@ -7,7 +7,7 @@ from clusters.models import Observation
 
 
 def resolve_member_name(spec: ClusterSpec, name_or_id: str) -> str:
-    """The member's name, or NotFoundError. Names take precedence over IDs.
+    """Return the member's name or raise NotFoundError. Names win over IDs.
 
     etcd prints IDs in hexadecimal, and in decimal in JSON. A prefix is not enough.
     """

@@ -1,4 +1,4 @@
-"""The membership table: what was asked beside what was last seen."""
+"""Member table rows: each definition with its last observed state."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -20,12 +20,12 @@ from clusters.core.text import Text
 from clusters.models import Cluster, Member, Observation
 from clusters.queries.texts import translate, translate_evidence
 
-# What shells and engines tell of a process that got SIGKILL.
+# The exit code that shells and Docker report after SIGKILL.
 _SIGKILL_EXIT_CODE = 137
 
 
 class Condition(StrEnum):
-    """What people are told beyond the status, whose codes stay as they are."""
+    """Display states that refine the status, whose codes must stay stable."""
 
     STOPPED = "stopped"
     KILLED = "killed"
@@ -37,10 +37,10 @@ class Condition(StrEnum):
 class MemberRow:
     """One member. Sizes are in bytes; `id` is hexadecimal, as etcdctl prints it.
 
-    `condition` is a Condition where there is one, otherwise the status. Until the
-    member was heard, `id` is the predicted one and `id_is_predicted`. Of one that is
-    down, `why`, `advice` and `translate_evidence` say what its log says; `cause` and `remedy` are
-    codes (core.diagnosis.causes).
+    `condition` is a Condition if one applies, otherwise the status. Until the member
+    reports its ID, `id` is predicted and `id_is_predicted` is true. For a member that
+    is down, `why`, `advice` and `evidence` come from its log; `cause` and `remedy` are
+    diagnosis codes.
     """
 
     name: str
@@ -95,7 +95,7 @@ def _is_lost(member: Member) -> bool:
 
 
 def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
-    """What helps a member without data depends on the other members."""
+    """Set a lost member's advice, which depends on the other members' state."""
     remedy = Remedy.REPLACE if cure == DataLossRemedy.REPLACE else Remedy.NONE
     return replace(
         row, advice=translate(data_loss_advice(cure, row.name)), remedy=remedy
@@ -135,7 +135,7 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
 
 
 def _condition(member: Member, observation: Observation | None) -> str:
-    """One that ran before is not `unstarted` to people."""
+    """Return the display state; a member that ran before is never `unstarted`."""
     if not member.counts:
         return Condition.JOINING.value
     if observation is None:

@@ -1,4 +1,4 @@
-"""The bootstrap modes as one chooses among them, for what was answered so far."""
+"""Bootstrap modes and their compatibility with etcd versions."""
 
 from dataclasses import dataclass, replace
 
@@ -18,8 +18,11 @@ _PROTOCOLS = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ModeCard:
-    """One mode. `reason` says why the version that is chosen rules it out; `fields`
-    are those of the request's `discovery` that it uses."""
+    """One bootstrap mode as a choice in the create form.
+
+    `reason` says why the chosen version rules it out; `fields` are the `discovery`
+    fields that it uses.
+    """
 
     mode: str
     reason: str
@@ -34,7 +37,7 @@ class ModeCard:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class GridCell:
-    """One mode with one line of releases; an empty reason: it works."""
+    """One mode with one etcd minor version; `reason` is empty if it works."""
 
     mode: str
     version: str
@@ -43,7 +46,7 @@ class GridCell:
 
 
 def mode_cards(request: ClusterRequest) -> tuple[ModeCard, ...]:
-    """Every mode, and whether members of the version asked for can meet in it."""
+    """Return every mode and whether the requested version supports it."""
     version = Version.parse(resolve_version(request.version))
     return tuple(_card(mode, request, version) for mode in BootstrapMode)
 

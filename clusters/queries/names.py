@@ -1,4 +1,4 @@
-"""Which names are taken."""
+"""Check and suggest names for clusters and discovery stores."""
 
 from itertools import count
 
@@ -10,7 +10,7 @@ _FIRST_TRY = 100
 
 
 def name_problems(name: str) -> tuple[Problem, ...]:
-    """Why no cluster can be given this name now; nothing when it is free."""
+    """Return why the name is unavailable, or () if it is free."""
     if not Cluster.objects.filter(name=name).exists():
         return _store_problems(name)
     text = say("A cluster named {name} already exists. Choose another name.", name=name)
@@ -22,7 +22,7 @@ def is_taken(name: str) -> bool:
 
 
 def _store_problems(name: str) -> tuple[Problem, ...]:
-    """A store is one of the names that members may dial."""
+    """Reject a store's name, since members may use it as a host name."""
     if not Store.objects.filter(name=name).exists():
         return ()
     text = say("A discovery store named {name} already exists.", name=name)
@@ -30,7 +30,7 @@ def _store_problems(name: str) -> tuple[Problem, ...]:
 
 
 def free_name(stem: str) -> str:
-    """The first of stem-1, stem-2, … that no cluster has."""
+    """Return the first of stem-1, stem-2, … that no cluster has."""
     names = Cluster.objects.order_by().values_list("name", flat=True)
     # Looking up a few names uses the index; a search by prefix reads every row.
     taken = set(names.filter(name__in=[f"{stem}-{n + 1}" for n in range(_FIRST_TRY)]))
@@ -40,7 +40,7 @@ def free_name(stem: str) -> str:
 
 
 def free_store_name() -> str:
-    """The name that tutorials give a discovery store, or the next that is free."""
+    """Return `etcd-discovery`, as in tutorials, or the next free numbered name."""
     stem = "etcd-discovery"
     names = (f"{stem}-{number}" if number > 1 else stem for number in count(1))
     return next(name for name in names if not name_problems(name))

@@ -1,4 +1,4 @@
-"""The next act of each cluster that needs one, for lists and pages."""
+"""The recommended next action for each cluster that needs one."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
@@ -26,7 +26,7 @@ from clusters.queries.texts import translate
 from clusters.queries.verdicts import HealthSummaryView
 
 _NO_ACTION_STATES = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
-# In which the panel repairs a cluster so many times only.
+# The period within which the number of automatic repairs is limited.
 _REPAIR_WINDOW = timedelta(minutes=10)
 _NO_WORKER = RecommendedAction(
     offer=ActionKind.NOTHING, words=say("Check that the panel's worker is running")
@@ -35,10 +35,10 @@ _NO_WORKER = RecommendedAction(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RecommendedActionView:
-    """What to do next, as a short phrase in the reader's language.
+    """The next step, with `words` as a short phrase in the active language.
 
-    `offer` (core.act.Offer) tells a page which button or link it gets; `operation` is
-    the one to watch or to retry, `member` the one that it is about.
+    `offer` tells a page which button or link to show. `operation` is the one to watch
+    or retry, and `member` the member concerned.
     """
 
     offer: str
@@ -53,8 +53,8 @@ class RecommendedActionView:
 def recommended_actions(
     summaries: Mapping[str, HealthSummaryView], running: Mapping[str, Operation]
 ) -> dict[str, RecommendedActionView]:
-    """By the names of the clusters; those that need nothing are left out."""
-    # A snapshot changes nothing about a cluster, and keeps nobody from anything.
+    """Return the actions by cluster name, omitting clusters that need none."""
+    # A snapshot does not change the cluster and blocks no other action.
     running = {n: op for n, op in running.items() if op.kind not in READ_ONLY_KINDS}
     recommended = {
         name: _to_view(_NO_WORKER, "")
@@ -117,7 +117,7 @@ def _load_clusters(names: list[str]) -> QuerySet[Cluster]:
 
 
 def _history(clusters: Iterable[Cluster]) -> Counter[tuple[str, str, bool]]:
-    """How many creates and recent repairs each had, by whether they succeeded."""
+    """Count each cluster's creates and recent repairs, by success or failure."""
     recent = Q(kind=OperationKind.REPAIR, created_at__gt=Now() - _REPAIR_WINDOW)
     rows = Operation.objects.filter(
         Q(kind=OperationKind.CREATE) | recent, cluster__in=clusters
@@ -184,7 +184,10 @@ def _voter(member: Member) -> ObservedVoter:
 
 
 def _retryable_kind(cluster: Cluster, last: Operation | None) -> str:
-    """What can be retried. A discovery token serves once, so a create by it can not."""
+    """Return the kind of the last operation if it can be retried, else "".
+
+    A create that used a discovery token cannot be, because tokens are single-use.
+    """
     if last is None or not last.is_over or last.state == OperationState.SUCCEEDED:
         return ""
     if last.kind == OperationKind.CREATE and cluster.bootstrap in BY_REGISTRY:

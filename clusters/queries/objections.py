@@ -1,4 +1,4 @@
-"""What stands against a change of members, by what was last seen of them."""
+"""Validate member changes against the last health check."""
 
 from collections.abc import Callable, Iterator, Mapping
 
@@ -36,7 +36,7 @@ from clusters.queries.wishes import ChangeContext
 
 
 def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
-    """Members that somebody has announced by hand, and that can run here."""
+    """Return members added by hand but never started that the panel can run."""
     unknown_members = context.manual_changes["strangers"]
     urls = [unknown["url"] for unknown in unknown_members if not unknown["name"]]
     found = (
@@ -46,7 +46,7 @@ def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
 
 
 def target_version(context: ChangeContext) -> str:
-    """The release that was asked for, or the next one on the way."""
+    """Return the requested release, or the next one on the path."""
     if requested := context.change_request.version:
         hosts = [context.candidates[host] for host in context.spec.hosts]
         requested = resolve_version(
@@ -88,7 +88,7 @@ def _validate_resize(context: ChangeContext) -> Iterator[Problem]:
 
 
 def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
-    """One member, or all that run."""
+    """Validate a restart of one member, or of all running members."""
     if context.change_request.member:
         yield from stopping_problems(context.member, context.observed)
     else:
@@ -96,7 +96,7 @@ def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
 
 
 def _validate_rolling(context: ChangeContext) -> Iterator[Problem]:
-    """There must be somebody to whom it can be done."""
+    """Require a quorum for a change applied to one member at a time."""
     if not get_restart_order(context.spec, context.observed):
         text = say("The cluster has no quorum. Start its members first.")
         yield Problem(field="members", code="no_quorum", text=text)
@@ -136,7 +136,7 @@ def _validate_downgrade(context: ChangeContext) -> Iterator[Problem]:
 
 
 def _validate_release_change(context: ChangeContext, goal: str) -> Iterator[Problem]:
-    """Only when all members run do they agree on how they work together."""
+    """Require all members to serve, so that they can agree on a cluster version."""
     down = [
         m.name for m in context.spec.peers if m.name not in context.observed.serving
     ]
@@ -152,7 +152,7 @@ def _validate_release_change(context: ChangeContext, goal: str) -> Iterator[Prob
 
 
 def _validate_align(context: ChangeContext) -> Iterator[Problem]:
-    """What runs elsewhere can stay in the list, but not come under the panel."""
+    """Validate an align; members running elsewhere can stay but not be adopted."""
     unknown_members, missing = (
         context.manual_changes["strangers"],
         context.manual_changes["missing"],

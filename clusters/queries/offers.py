@@ -1,4 +1,4 @@
-"""Hosts as a draft needs them."""
+"""Hosts as candidates for placing members."""
 
 from collections.abc import Iterable, Mapping
 
@@ -10,12 +10,12 @@ from clusters.models import Host, PortLease
 
 
 def host_candidates() -> dict[str, HostCandidate]:
-    """Every host with what was last seen of it and the ports lent on its machine."""
+    """Return every host with its last facts and its machine's allocated ports."""
     return build_host_candidates(Host.objects.select_related("observation"))
 
 
 def build_host_candidates(hosts: Iterable[Host]) -> dict[str, HostCandidate]:
-    """The same for rows that were read already."""
+    """Build the candidates from host rows that are already loaded."""
     machines = {host.pk: machine_key(host) for host in hosts}
     leased: dict[str, dict[int, str]] = {}
     rows = PortLease.objects.filter(host__in=machines).values_list(
@@ -29,12 +29,15 @@ def build_host_candidates(hosts: Iterable[Host]) -> dict[str, HostCandidate]:
 
 
 def default_host() -> str:
-    """The host of a request that names none; empty while none is usable."""
+    """Return the host for a request that names none, or "" if none is usable."""
     return choose_default_host(host_candidates().values())
 
 
 def machine_key(host: Host) -> str:
-    """Hosts of one machine share its ports: processes, and an engine on a socket."""
+    """Return a key for the host's machine, whose ports its hosts share.
+
+    It is "" for this machine: local processes and Docker on a local socket.
+    """
     capabilities = HostKind(host.kind).capabilities
     local = capabilities.local or (
         capabilities.local_by_socket

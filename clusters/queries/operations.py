@@ -1,4 +1,4 @@
-"""Operations, their steps and their log."""
+"""Operations with their steps, progress and log."""
 
 import uuid
 from dataclasses import dataclass
@@ -24,8 +24,11 @@ PAUSED = "paused"
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StepLine:
-    """One step. `progress` carries current and total where a step counts. `member` is
-    whose turn it belongs to, where members change one after the other."""
+    """One step of an operation.
+
+    `progress` has `current` and `total` for steps that count. In a rolling change,
+    `member` is the member that the step belongs to.
+    """
 
     seq: int
     kind: str
@@ -43,8 +46,7 @@ class StepLine:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OperationRow:
-    """One operation in a list. While it stands still, it tells since when, and who has
-    paused it."""
+    """One operation in a list; `paused_at` and `paused_by` are set while paused."""
 
     id: str
     kind: str
@@ -64,16 +66,16 @@ class OperationRow:
 
     @property
     def condition(self) -> str:
-        """What people are told in place of the state, whose codes stay as they are."""
+        """Return the display state: `paused`, or else the stable state code."""
         return PAUSED if self.paused_at else self.state
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OperationProgress(OperationRow):
-    """One operation with its steps: how far it is, and what may be asked of it.
+    """One operation with its steps, its progress and the available controls.
 
-    `how_far` says in what state the cluster is when members change one after the other.
-    `latest_member` is the one that can be taken back alone, if there is one.
+    `how_far` describes the cluster's state during a rolling change. `latest_member` is
+    the member that can be rolled back on its own, if any.
     """
 
     advice: str
@@ -117,9 +119,9 @@ def operation_list(
     before: str = "",
     limit: int = PAGE_SIZE,
 ) -> tuple[tuple[OperationRow, ...], str | None]:
-    """The newest operations; `before` is the ID of the last one already seen.
+    """Return one page of operations, newest first, and the next cursor.
 
-    `search` is a part of the cluster's name.
+    `before` is the last ID of the previous page; `search` is part of a cluster name.
     """
     rows = Operation.objects.order_by("-created_at", "-pk")
     if cluster_name:
@@ -165,7 +167,7 @@ def operation_progress(operation_id: uuid.UUID) -> OperationProgress:
 
 
 def operation_change_marker(operation_id: uuid.UUID) -> tuple[Any, ...] | None:
-    """Differs whenever the operation, a step or the log has changed: a cheap look."""
+    """Return a cheap value that changes with the operation, its steps or its log."""
     marks = Operation.objects.values_list("writes", "last_event", "state", "cluster")
     return marks.filter(pk=operation_id).first()
 
@@ -173,7 +175,7 @@ def operation_change_marker(operation_id: uuid.UUID) -> tuple[Any, ...] | None:
 def events_after(
     operation_id: uuid.UUID, number: int = 0, limit: int = EVENT_PAGE
 ) -> tuple[EventLine, ...]:
-    """The lines of an operation's log after a number, in order, without gaps."""
+    """Return the log lines after `number`, in order and without gaps."""
     rows = Event.objects.filter(operation_id=operation_id, number__gt=number)
     return tuple(_line(event) for event in rows.order_by("number")[:limit])
 
@@ -188,13 +190,13 @@ def _find(operation_id: uuid.UUID) -> Operation:
 
 
 def _can_cancel(operation: Operation, course: RolloutProgress) -> bool:
-    """What cannot be taken back still stops between two members."""
+    """Return whether it can be cancelled, if only between two members."""
     is_ending = operation.is_over or operation.cancel_requested_at is not None
     return not is_ending and (operation.can_cancel or course.next is not None)
 
 
 def _pause_fields(operation: Operation, course: RolloutProgress) -> dict[str, Any]:
-    """What there is to say of a pause, and what may be asked."""
+    """Return the fields about pausing, resuming and rolling back one member."""
     is_ending = bool(operation.cancel_requested_at or operation.ending)
     is_active = not operation.is_over and not is_ending
     is_pause_requested = bool(operation.pause_actor)
@@ -218,7 +220,7 @@ def _pause_fields(operation: Operation, course: RolloutProgress) -> dict[str, An
 
 
 def stopped_at_snapshot(operation: Operation) -> bool:
-    """Whether it ended because its safety snapshot failed or was cancelled."""
+    """Return whether it ended because its safety snapshot failed or was cancelled."""
     begun = operation.steps.filter(kind=StepKind.COPY_FIRST, started_at__isnull=False)
     is_stopped = operation.is_over and operation.state != OperationState.SUCCEEDED
     return is_stopped and begun.exclude(state=StepState.SUCCEEDED).exists()
@@ -268,7 +270,9 @@ def _step(step: StepRecord, course: RolloutProgress) -> StepLine:
 
 
 def _step_message(step: StepRecord) -> str:
-    """Never empty for a failure: pages would show why the step was planned instead."""
+    """Return the message, never empty on failure: pages would show the cause
+    instead.
+    """
     message = translate_stored(step.message)
     if step.state == StepState.FAILED and not message:
         return translate(say("It failed without a reason. See the log."))

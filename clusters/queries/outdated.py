@@ -1,4 +1,4 @@
-"""What a user is shown of an outdated definition."""
+"""Differences between an outdated definition and the running members."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

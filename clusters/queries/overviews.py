@@ -1,4 +1,4 @@
-"""The first page: whether anything is wrong, with which clusters, and what to do."""
+"""The overview page: clusters with their state, cause and next step."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -53,7 +53,7 @@ UNHEALTHY_STATES = (
     ClusterState.UNREACHABLE,
     ClusterState.DEGRADED,
 )
-# Members answer, but etcd refuses every write, or data is in danger.
+# Members respond, but etcd rejects all writes or data is at risk.
 _URGENT = (
     IssueCode.CORRUPT,
     IssueCode.DATA_REMOVED,
@@ -68,17 +68,17 @@ _FIELDS: Mapping[str, Expression | F] = {
     "size": F("size"),
     "database": F("observation__facts__db_size"),
     "since": F("observation__since"),
-    # Without any, a cluster is as badly off as it is old.
+    # A cluster without a backup sorts by its creation time.
     "backup": Coalesce("backed_up_at", "created_at"),
 }
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class OverviewRow(ClusterRow):
-    """One cluster in one line: `cause` and `act` are short, and empty while it is well.
+    """One overview row. `cause` and `act` are short, and empty while healthy.
 
-    `db_size` is that of its largest member in bytes; `since` is when its state began.
-    `backed_up_at` is when its newest snapshot was taken that was restored as a test.
+    `db_size` is the largest member's database in bytes; `since` is when the state
+    began. `backed_up_at` is when the newest verified snapshot was taken.
     """
 
     cause: str
@@ -91,10 +91,10 @@ class OverviewRow(ClusterRow):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Overview:
-    """One page of clusters, and how many there are in each state.
+    """One page of clusters, with the number in each state.
 
-    `counts` are those of the search; `total` and `ill` are of all clusters.
-    `out_of_date` says once what is true of each row whose state is the last known one.
+    `counts` covers the search results; `total` and `ill` cover all clusters.
+    `out_of_date` is one notice for all rows whose health check is stale.
     """
 
     rows: tuple[OverviewRow, ...]
@@ -118,7 +118,7 @@ def overview(
     page: int = 1,
     limit: int = PAGE_SIZE,
 ) -> Overview:
-    """Clusters in any order; a `-` before the key of a sort turns it round."""
+    """Return one sorted page; a `-` before the sort key reverses the order."""
     name_filter = Q(name__contains=search.lower()) if search else Q()
     totals = _count(name_filter)
     counts = {key: found for key, (_, found) in totals.items() if found}
@@ -236,7 +236,7 @@ def _since(cluster: Cluster, running: Operation | None, state: str) -> datetime 
 
 
 def _order(sort: str) -> list[OrderBy]:
-    """What a column sorts by; the same by severity, now or last known, then by name."""
+    """Order by the column, then current and last known severity, then name."""
     value = _value(sort.removeprefix("-"))
     if sort.removeprefix("-") == "name":  # unique, so the index alone gives the order
         return [OrderBy(value, descending=sort.startswith("-"))]
@@ -263,7 +263,7 @@ def _severity() -> Case:
 
 
 def _last_known() -> Case:
-    """Without a worker all are unknown: the ill ones still come first."""
+    """Rank by last known state: without a worker, all clusters are unknown."""
     unknown = ClusterState.UNKNOWN.value
     ranks = [
         When(state=unknown, observation__status=state.value, then=Value(number))
@@ -273,7 +273,7 @@ def _last_known() -> Case:
 
 
 def _version() -> Case:
-    """3.5.9 comes before 3.5.36: as releases are ordered, not as letters are."""
+    """Rank versions numerically, so that 3.5.9 comes before 3.5.36."""
     known = set(Cluster.objects.order_by().values_list("version", flat=True).distinct())
     oldest = Version(0, 0, 0)
     ordered = sorted(known, key=lambda one: Version.parse(one) or oldest)

@@ -1,4 +1,4 @@
-"""Users and their API tokens, as pages and programs show them."""
+"""Users, their roles and their API tokens."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -36,7 +36,7 @@ ROLES: Mapping[str, tuple[Promise, Promise]] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ApiTokenRow:
-    """One token of a program. `key` is how it begins; the rest is not stored."""
+    """One API token. `key` is its prefix; the rest is not stored."""
 
     key: str
     name: str
@@ -61,13 +61,13 @@ class UserRow:
 
 
 def api_tokens(user_id: int | None) -> tuple[ApiTokenRow, ...]:
-    """The tokens of a user, newest first."""
+    """Return a user's tokens, newest first."""
     rows: QuerySet[ApiToken] = ApiToken.objects.filter(user_id=user_id)
     return tuple(map(_token, rows.order_by("-created")))
 
 
 def api_token(user: User | None, key: str) -> ApiTokenRow:
-    """One of the reader's own, or any for a superuser."""
+    """Return one of the user's own tokens, or any token for a superuser."""
     rows: QuerySet[ApiToken] = ApiToken.objects.filter(token_key=key)
     if user is not None and not user.is_superuser:
         rows = rows.filter(user=user)

@@ -1,4 +1,4 @@
-"""Where members may meet, as a draft needs it."""
+"""The discovery stores, public service and subnets that a new cluster can use."""
 
 from django.conf import settings  # noqa: TID251 (an address that is shown, not dialled)
 
@@ -9,13 +9,12 @@ from clusters.models.operation import ACTIVE_STATES
 
 
 def public_service() -> str:
-    """The address of the public discovery service that this panel uses."""
+    """Return the URL of the public discovery service that this panel uses."""
     return str(settings.PANEL_PUBLIC_DISCOVERY_URL).rstrip("/")
 
 
 def discovery_resources() -> DiscoveryResources:
-    """Every discovery store that stays, the public service, and the subnets that are
-    lent."""
+    """Return the stores not being deleted, the public service and used subnets."""
     deletions = Operation.objects.filter(
         state__in=ACTIVE_STATES, kind__in=select_kinds(lambda rules: rules.removes)
     )

@@ -1,4 +1,4 @@
-"""What a request would make, before anything is written."""
+"""Preview the plan for a new cluster without writing anything."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -33,7 +33,7 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlannedMember:
-    """One member as it will be."""
+    """One member of a planned cluster."""
 
     name: str
     id: str
@@ -49,7 +49,7 @@ class PlannedMember:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlannedStep:
-    """One line of the plan."""
+    """One step of the plan."""
 
     kind: str
     target: str
@@ -59,7 +59,7 @@ class PlannedStep:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlanPreview:
-    """The whole plan. Sending `fingerprint` back makes sure that it is still so."""
+    """The full plan. Send `fingerprint` back to ensure that it has not changed."""
 
     spec: ClusterSpec
     name: str
@@ -84,8 +84,7 @@ class PlanPreview:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterEvaluation:
-    """A request as a form shows it: its warnings, accepted or not, and either what is
-    wrong with it or its plan."""
+    """A request's warnings, accepted or not, and either its problems or its plan."""
 
     warnings: tuple[Problem, ...] = ()
     problems: tuple[Problem, ...] = ()
@@ -93,9 +92,9 @@ class ClusterEvaluation:
 
 
 def preview_cluster(request: ClusterRequest) -> PlanPreview:
-    """The plan of a request; SpecError names everything that is wrong with it.
+    """Return the plan for a request, or raise SpecError with all its problems.
 
-    It goes by what was last seen of the hosts; the worker looks again.
+    It uses the last check of the hosts; the worker checks them again.
     """
     candidates = host_candidates()
     return _build_preview(
@@ -106,8 +105,10 @@ def preview_cluster(request: ClusterRequest) -> PlanPreview:
 def evaluate_cluster(
     request: ClusterRequest, around: ProvisioningEnvironment
 ) -> ClusterEvaluation:
-    """Check each rule once. The plan is there while a warning waits to be accepted:
-    only creating needs that."""
+    """Validate a request once and return its warnings and its problems or plan.
+
+    Unaccepted warnings do not hide the plan; they only block the create.
+    """
     request = with_default_host(request, around.offers)
     found = tuple(request_problems(request, around.offers, around.places))
     warnings = _warnings(request, found, around.offers)
@@ -153,7 +154,7 @@ def _build_preview(
 
 
 def request_warnings(request: ClusterRequest) -> tuple[Problem, ...]:
-    """Every warning of a request, whether it was accepted or not."""
+    """Return every warning of a request, accepted or not."""
     candidates = host_candidates()
     request = with_default_host(request, candidates)
     found = tuple(request_problems(request, candidates, discovery_resources()))
@@ -165,7 +166,7 @@ def _warnings(
     found: Sequence[Problem],
     candidates: Mapping[str, HostCandidate],
 ) -> tuple[Problem, ...]:
-    """Those among the problems, and those of the version that would be chosen."""
+    """Return the warnings in `found`, plus those of the version that would be used."""
     chosen = [candidates[name] for name in request.hosts if name in candidates]
     if chosen and not request.version:
         version = image_version(request.image) or default_version(chosen, request)
@@ -216,7 +217,7 @@ def planned_step(step: Step) -> PlannedStep:
 
 
 def _image(spec: ClusterSpec, candidates: Mapping[str, HostCandidate]) -> str:
-    """The reference that is pulled; empty while the host's repository is unknown."""
+    """Return the image reference, or "" while the host's repository is unknown."""
     repository = candidates[spec.hosts[0]].image_repository
     if not spec.image and not repository:
         return ""

@@ -1,4 +1,4 @@
-"""What is left of a cluster without a majority, and what a recovery would do."""
+"""Preview the recovery of a cluster that has lost its quorum."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -27,10 +27,10 @@ from clusters.queries.snapshots import SnapshotRow, snapshot_row
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SurvivorView:
-    """One member of a cluster without a quorum, and what is left of it.
+    """One member of a cluster without a quorum, and the state of its data.
 
-    One that `answers` still runs, and at which `revision` is known then. `goes_to` is
-    its next host, if its own is away.
+    `answers` means that it still runs, in which case its `revision` is known. `goes_to`
+    is its new host if its own is unreachable.
     """
 
     name: str
@@ -45,18 +45,18 @@ class SurvivorView:
 
     @property
     def is_left(self) -> bool:
-        """Whether its data can be had."""
+        """Return whether its data can be retrieved."""
         return self.answers or (self.has_data and self.is_host_usable)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RecoveryView:
-    """What a recovery would begin with, and what stands against it.
+    """The data that a recovery would start from, and its validation problems.
 
-    `can_return`: enough members still have data, so that nothing is lost once they run.
-    `lost` says what may be missing. `snapshot` is what it begins with where no member
-    has any data. `lone_host` would carry all members, which were on several before.
-    `places` are hosts to choose from.
+    `can_return` means that enough members have data to lose nothing once they run
+    again. `lost` describes what may be missing. `snapshot` is the source if no member
+    has data. `lone_host` is set if members from several hosts would end up on one.
+    `places` are the hosts to choose from.
     """
 
     cluster: str
@@ -72,7 +72,7 @@ class RecoveryView:
 
     @property
     def fingerprint(self) -> str:
-        """Changes when the recovery would start from other data."""
+        """Return a value that changes when the recovery would use other data."""
         survivors = ",".join(member.name for member in self.left)
         return self.snapshot.id if self.snapshot else survivors
 
@@ -82,7 +82,7 @@ class RecoveryView:
 
     @property
     def away(self) -> tuple[str, ...]:
-        """Hosts that may come back with their data."""
+        """Return the unreachable hosts, which may come back with their data."""
         return tuple(
             dict.fromkeys(m.host for m in self.members if not m.is_host_usable)
         )
@@ -93,7 +93,7 @@ class RecoveryView:
 
 
 def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
-    """As its members were last seen; `hosts` are for those whose own is away."""
+    """Preview from the last health check; `hosts` replace unreachable ones."""
     cluster = find_cluster(name)
     spec = cluster.to_spec()
     rows = cluster.members.select_related("host__observation", "observation")
@@ -149,7 +149,7 @@ def _relocation(
 
 
 def _machine(host: Host) -> str:
-    """Its IPv4 address, or the name by which it is known; empty for the panel's own."""
+    """Return the host's address or name, or "" for the panel's own machine."""
     if "://" not in host.address or is_local_url(host.address):
         return ""
     return urlsplit(host.address).hostname or ""
@@ -194,7 +194,7 @@ def _build_request(
     reached: RevisionWatermark,
     snapshot: Snapshot | None,
 ) -> dict[str, Any]:
-    """What the operation is told, and what its report will need."""
+    """Build the operation's request, including what its report will need."""
     moving = {member.name for member in relocation.moving_members}
     placements = {
         member.name: {name: getattr(member, name) for name in LOCATION_FIELDS}

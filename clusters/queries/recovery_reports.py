@@ -1,4 +1,4 @@
-"""What came of a recovery: what was saved, what is missing, and what is kept where."""
+"""The report after a recovery: data saved, writes lost and old volumes kept."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -23,10 +23,10 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PreviousData:
-    """What a member had before, and whether its host can be asked.
+    """A member's data from before the recovery.
 
-    While that `is_away`, an old member may still be there, which is ended as soon as
-    the host is back; `was_gone`: nothing was left of it.
+    `is_away` means that its host is unreachable; the old member may still run there and
+    is stopped when the host returns. `was_gone` means that no data was left.
     """
 
     member: str
@@ -39,10 +39,9 @@ class PreviousData:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RecoveryReport:
-    """The last recovery of a cluster, as long as its old data is kept.
+    """The last recovery of a cluster, available while its old data is kept.
 
-    `saved` and `lost` are sentences. `moved` are members with their old and their new
-    host.
+    `saved` and `lost` are messages. `moved` lists members with their old and new host.
     """
 
     operation: str
@@ -61,7 +60,7 @@ class RecoveryReport:
 
 
 def recovery_report(name: str) -> RecoveryReport | None:
-    """None when the last recovery is too long ago, or there was none."""
+    """Return the report, or None if there was no recent recovery."""
     cluster = find_cluster(name)
     since = timezone.now() - timedelta(days=PRE_RESTORE_DATA_DAYS)
     done = Operation.objects.filter(
@@ -74,7 +73,7 @@ def recovery_report(name: str) -> RecoveryReport | None:
     last = done.order_by("-finished_at").first()
     found = last.request.get("found") if last else None
     if last is None or last.finished_at is None or found is None:
-        return None  # of an earlier version of the panel, which noted less
+        return None  # older panel versions recorded less
     step = last.steps.filter(kind=StepKind.TAKE_OFFLINE_SNAPSHOT).first()
     data = step.result if step and "snapshot" not in last.request else found
     current_hosts = {member.name: member.host.name for member in cluster.members.all()}
@@ -106,7 +105,7 @@ def _describe_saved(data: Mapping[str, Any]) -> str:
 
 
 def describe_lost_writes(reached: RevisionWatermark, revision: int) -> str:
-    """What is missing of what the panel has seen; 0: it is not known what there is."""
+    """Describe the observed writes that are missing; revision 0 means unknown."""
     is_known = bool(reached.revision and revision)
     count = max(reached.revision - revision, 0) if is_known else None
     return translate(
@@ -115,7 +114,7 @@ def describe_lost_writes(reached: RevisionWatermark, revision: int) -> str:
 
 
 def _previous_data(cluster: Cluster, recovery: Operation) -> tuple[PreviousData, ...]:
-    """The volumes that this recovery set aside, not those of other operations."""
+    """Return the volumes that this recovery, not other operations, set aside."""
     gone = recovery.request["found"]["gone"]
     planned = recovery.plan["spec"]["old_data"] if recovery.plan else ()
     replaced = {old["volume"] for old in planned if not old["since"]}

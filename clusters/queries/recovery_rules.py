@@ -1,4 +1,4 @@
-"""What stands against a recovery, and what it would begin with."""
+"""Validate a recovery and choose the snapshot that it would start from."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ _DAMAGED_SNAPSHOT = ("restore_failed", "snapshot_differs", "snapshot_useless")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SurvivorSummary:
-    """How much is left of a cluster: members that serve, and data that can be had."""
+    """The number of serving members and whether any data can be retrieved."""
 
     serving: int
     needed: int
@@ -26,10 +26,10 @@ class SurvivorSummary:
 
 
 def newest_snapshot(cluster: Cluster) -> Snapshot | None:
-    """The latest copy of the data that the cluster last served.
+    """Return the latest snapshot of the data that the cluster last served.
 
-    After a restore that is the restored snapshot, or one taken since. Those in between
-    hold data that the user has discarded. One whose test restore failed comes last.
+    After a restore, that is the restored snapshot or one taken since; those in between
+    hold data that the user discarded. One that failed verification comes last.
     """
     rows = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     ranked = sorted(
@@ -56,7 +56,7 @@ def recovery_problems(
     snapshot: Snapshot | None,
     relocation: Relocation,
 ) -> Iterator[Problem]:
-    """`snapshot` is the snapshot that it would begin with, where nothing else is left."""
+    """Yield the problems; `snapshot` is the source if no member has data."""
     name = cluster.name
     if remaining.serving >= remaining.needed:
         text = say("{name} has a quorum. Replace the lost members.", name=name)

@@ -1,4 +1,4 @@
-"""What would be gone when a cluster is deleted."""
+"""Preview the resources that deleting a cluster removes."""
 
 from dataclasses import dataclass
 
@@ -10,7 +10,7 @@ from clusters.queries.operations import OperationRow, operation_list
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RemovedMember:
-    """One member, what holds its data, and the ports it gives back."""
+    """One member with its data location and the ports that it releases."""
 
     name: str
     host: str

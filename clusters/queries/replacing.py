@@ -1,4 +1,4 @@
-"""What the replacement of a member would do, and what stands against it."""
+"""Preview the replacement of a member: its plan and validation problems."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -27,10 +27,10 @@ from clusters.queries.previews import PlannedStep, planned_step
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Replacement:
-    """One member that would be replaced, by what was last seen of its cluster.
+    """The preview of a member replacement, based on the last health check.
 
-    `continues`: an earlier attempt got stuck after the new member had joined. `compute_fault_tolerance`
-    says what the cluster survives meanwhile.
+    `continues` means that an earlier attempt got stuck after the new member joined.
+    `ledger` is the fault tolerance before, during and after it.
     """
 
     cluster: str
@@ -47,7 +47,7 @@ class Replacement:
 
 
 def preview_replacement(name: str, member: str) -> Replacement:
-    """The plan, with all that stands against it; NotFoundError for strangers."""
+    """Return the plan and its problems; NotFoundError for unknown names."""
     if cluster := Cluster.objects.filter(name=name).first():
         member = resolve_member_name(cluster.to_spec(), member)
     row = (
@@ -102,7 +102,7 @@ def _observations(cluster: Cluster) -> dict[str, Observation]:
 
 
 def _has_lost_data(observation: Observation) -> bool:
-    """Nothing but another copy of its data brings it back."""
+    """Return whether only a fresh copy of the data can bring the member back."""
     serves, cause = observation.facts.get("serves"), observation.facts.get("cause", "")
     return not serves and is_lost(observation.status, cause)
 
@@ -112,8 +112,11 @@ def assumed_state(
     running: Collection[MemberSpec] = (),
     missing_image: Collection[str] = (),
 ) -> ObservedCluster:
-    """The image is still there, since members ran on it, but on hosts that are
-    `missing_image` another one; `running` are the members that run."""
+    """Build the observed state that a preview assumes.
+
+    Every host has the image, since members ran on it, except those in `missing_image`.
+    `running` are the members that run.
+    """
     image = ObservedImage(id="", reference="", pinned="")
     names = [(member.host, spec.instance(member)) for member in running]
     hosts = {

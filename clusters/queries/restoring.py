@@ -1,4 +1,4 @@
-"""What a snapshot can be restored to, and what stands against it."""
+"""Validate an in-place restore of a snapshot."""
 
 from collections.abc import Iterator
 
@@ -15,9 +15,9 @@ from clusters.queries.cluster_rows import observed_facts
 
 
 def snapshot_cluster(row: Snapshot) -> Cluster:
-    """The cluster that a snapshot is of; NotFoundError once it was deleted."""
+    """Return the snapshot's cluster; raise NotFoundError if it no longer exists."""
     known = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
-    exists = row.cluster_uuid in known  # which may be no UUID at all
+    exists = row.cluster_uuid in known  # it may not be a valid UUID
     found = Cluster.objects.filter(pk=row.cluster_uuid).first() if exists else None
     if found is None:
         text = say("The cluster {name} no longer exists.", name=row.cluster_name)
@@ -36,7 +36,7 @@ def snapshot_cluster(row: Snapshot) -> Cluster:
 
 
 def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
-    """What stands against a restore of the cluster itself."""
+    """Yield the problems with restoring this snapshot in place."""
     spec, manifest = cluster.to_spec(), Manifest.from_json(row.manifest)
     yield from restore_problems(spec, manifest.etcd_version)
     quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
@@ -66,7 +66,7 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
 
 
 def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
-    """Why a cluster cannot take data that this etcd version wrote."""
+    """Yield the reasons why a cluster cannot take data from this etcd version."""
     if any(member.role == Role.LEARNER for member in spec.peers):
         text = say(
             "A member is still joining. Wait for it to join, or remove it first."
@@ -92,7 +92,7 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
 
 
 def unreachable_host_problems(cluster: Cluster) -> Iterator[Problem]:
-    """All members get other data, so all of their hosts must be there."""
+    """Require all hosts to be reachable, since every member gets new data."""
     rows = Host.objects.filter(members__cluster=cluster, observation__isnull=False)
     unreachable = rows.exclude(observation__status="usable").order_by("name").distinct()
     if names := ", ".join(unreachable.values_list("name", flat=True)):

@@ -15,7 +15,7 @@ from clusters.models import Cluster, Host, Operation, Snapshot
 from clusters.queries.offers import host_candidates
 from clusters.queries.snapshots import get_snapshot
 
-# What a manifest says of its cluster, and how. Anybody can write one.
+# Fields inherited from a manifest, with their types: manifests are untrusted.
 _INHERITED_FIELDS: Mapping[str, type] = {
     "size": int,
     "version": str,
@@ -32,9 +32,9 @@ _INHERITED_FIELDS: Mapping[str, type] = {
 def request_from_snapshot(
     row: Snapshot, name: str, hosts: Sequence[str], accept: Sequence[str]
 ) -> ClusterRequest:
-    """The request for a cluster like the one that the snapshot is of.
+    """Build the request for a cluster like the one that the snapshot came from.
 
-    Its token is one of its own: a member of the old cluster can not join by mistake.
+    It gets a new cluster token, so that no old member can join by mistake.
     """
     manifest = Manifest.from_json(row.manifest)
     create = manifest.create
@@ -65,19 +65,19 @@ def request_from_snapshot(
 
 
 def default_request(snapshot_id: UUID | str) -> ClusterRequest:
-    """What the new cluster gets if the user changes nothing."""
+    """Return the request that applies if the user changes nothing."""
     row = get_snapshot(snapshot_id)
     return request_from_snapshot(row, row.cluster_name, (), ())
 
 
 def _is_deleted(row: Snapshot) -> bool:
-    """Then the new cluster takes the old one's place, and its clients."""
+    """Return whether the old cluster is gone, so the new one takes its clients."""
     same_name = Cluster.objects.filter(name=row.cluster_name)
     return row.cluster_uuid not in map(str, same_name.values_list("pk", flat=True))
 
 
 def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
-    """The ports of the snapshot's cluster, if that was deleted."""
+    """Return the ports of the snapshot's cluster, if that was deleted."""
     if not _is_deleted(row):
         return ()
     pairs = row.manifest.get("ports") or _planned_ports(row)
@@ -87,7 +87,7 @@ def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
 
 
 def _planned_ports(row: Snapshot) -> list[list[int]]:
-    """Older manifests have no ports; the operation that took the snapshot has."""
+    """Read the ports from the snapshot's operation; older manifests have none."""
     try:
         operation_id = UUID(str(row.manifest.get("operation")))
     except ValueError:
@@ -108,7 +108,7 @@ def _is_port_pair(pair: object) -> bool:
 
 
 def _choose_release(manifest: Manifest, hosts: Sequence[str]) -> str:
-    """Nobody has chosen one: what its hosts have decides."""
+    """Choose the release for an uploaded snapshot from what the hosts have."""
     candidates = host_candidates()
     names = hosts or [choose_default_host(candidates.values())]
     chosen = [candidates[name] for name in names if name in candidates]
@@ -116,7 +116,7 @@ def _choose_release(manifest: Manifest, hosts: Sequence[str]) -> str:
 
 
 def _existing_hosts(hosts: Sequence[Any]) -> tuple[str, ...]:
-    """The same hosts, unless one is not there any more."""
+    """Return the same hosts, or () if any of them no longer exists."""
     names = tuple(host for host in hosts if isinstance(host, str))
     existing = set(Host.objects.filter(name__in=names).values_list("name", flat=True))
     return names if existing == set(names) else ()

@@ -1,4 +1,4 @@
-"""When snapshots expire."""
+"""Predict when retention deletes snapshots."""
 
 from collections import defaultdict
 from collections.abc import Collection
@@ -11,7 +11,7 @@ from clusters.models import Snapshot, SnapshotSchedule
 
 
 def expiry_times(clusters: Collection[str]) -> dict[str, datetime]:
-    """By key, for the snapshots of these existing clusters that retention deletes."""
+    """Return expiry times by snapshot key, for these existing clusters."""
     taken: dict[str, list[RetentionEntry]] = defaultdict(list)
     for row in Snapshot.objects.filter(cluster_uuid__in=clusters, deleted_at=None):
         taken[row.cluster_uuid].append(row.as_taken())

@@ -1,4 +1,4 @@
-"""Places that keep copies of snapshots, and how they are."""
+"""Backup destinations and their status."""
 
 import uuid
 from dataclasses import dataclass
@@ -15,8 +15,10 @@ from clusters.queries.texts import translate_stored
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DestinationRow:
-    """One place. `usable` is None until it was opened; `waiting` snapshots are yet to
-    be copied there."""
+    """One backup destination.
+
+    `usable` is None until the first sync; `waiting` counts snapshots not yet copied.
+    """
 
     name: str
     address: str
@@ -45,7 +47,7 @@ def destination_row(name: str) -> DestinationRow:
 
 
 def is_on_one_machine(cluster: str) -> bool:
-    """Whether one machine has all members and all snapshots of a cluster."""
+    """Return whether one machine has all members and snapshots of a cluster."""
     if Place.objects.filter(on_panel_disk=False).exists():
         return False
     hosts = Host.objects.filter(members__cluster__name=cluster)
@@ -53,7 +55,7 @@ def is_on_one_machine(cluster: str) -> bool:
 
 
 def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
-    """What a user must accept before a snapshot and its copies are deleted."""
+    """Return the warnings to accept before deleting a snapshot and its copies."""
     shared = Place.objects.filter(copies__snapshot=snapshot_id, copies__is_foreign=True)
     names = ", ".join(shared.values_list("name", flat=True))
     if not names:

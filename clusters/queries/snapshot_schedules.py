@@ -1,4 +1,4 @@
-"""How often the panel takes snapshots of a cluster, and what another rule would do."""
+"""A cluster's snapshot schedule and retention, and previews of changes."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -15,16 +15,16 @@ from clusters.queries.snapshots import SnapshotRow, snapshot_rows
 
 MAX_INTERVAL_HOURS = 720
 MAX_RETAINED = 1000
-# So many are named in a sentence; a page lists them all.
+# The number of snapshots named in a message; the page lists them all.
 _MAX_NAMED = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ScheduleView:
-    """`hours` is None where there is none: the rest is what one would begin with.
+    """A snapshot schedule; without one, `hours` is None and the rest are defaults.
 
-    `going` are the snapshots that it would delete at once, and `problems` what stands
-    against it.
+    `going` are the snapshots that a change would delete at once, and `problems` its
+    validation problems.
     """
 
     hours: int | None
@@ -37,7 +37,7 @@ class ScheduleView:
 
 
 def snapshot_schedule(name: str) -> ScheduleView:
-    """As it is now."""
+    """Return the cluster's current schedule."""
     cluster = find_cluster(name)
     row = SnapshotSchedule.objects.filter(cluster=cluster).first()
     if row is None:
@@ -57,7 +57,7 @@ def snapshot_schedule(name: str) -> ScheduleView:
 
 
 def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
-    """As it would be; whatever is not named stays."""
+    """Return the schedule with `changes` applied, without saving it."""
     current = snapshot_schedule(name)
     hours = changes.get("hours", current.hours or 1)
     rule = RetentionRule(

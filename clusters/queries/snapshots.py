@@ -1,4 +1,4 @@
-"""Snapshots as they are listed."""
+"""Snapshot lists, totals and verification status."""
 
 import uuid
 from collections.abc import Mapping, Sequence
@@ -33,17 +33,20 @@ from clusters.queries.snapshot_expiry import expiry_times
 from clusters.queries.texts import translate, translate_stored
 
 PAGE_SIZE = 50
-# One a day is proven, and it was taken within the hour before.
+# One snapshot a day is verified, and it was taken within the hour before.
 _MAX_BACKUP_AGE = timedelta(days=2)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SnapshotRow:
-    """One snapshot. `describe_agreement` says whether all members held the same; `is_sound`
-    whether that is as it should be. `proof` says what came of a test
-    restore. Its cluster `is_there` unless it was deleted; one that was `uploaded` is of
-    none. `places` have a copy; one that is not `is_here` must be brought back before it
-    can be downloaded."""
+    """One snapshot.
+
+    `agreement` says whether all members had the same data, and `is_sound` whether the
+    cluster had a quorum and no member differed. `proof` describes the last test
+    restore. `is_there` means that its cluster still exists; an `uploaded` one has no
+    cluster. `places` are the destinations with a copy. Unless `is_here`, it must be
+    fetched before it can be downloaded.
+    """
 
     id: str
     cluster: str
@@ -75,13 +78,13 @@ class SnapshotRow:
 
     @property
     def keys_told(self) -> str:
-        """As people read a number."""
+        """Return the key count with thousands separators."""
         return f"{self.keys:,}"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SnapshotTotal:
-    """How many there are, and how many bytes they have."""
+    """The number of snapshots and their total size in bytes."""
 
     count: int
     size: int
@@ -94,9 +97,9 @@ def snapshot_list(
     before: str = "",
     limit: int = PAGE_SIZE,
 ) -> tuple[tuple[SnapshotRow, ...], str | None]:
-    """One page of them, newest first, and the last ID when there are more.
+    """Return one page of snapshots, newest first, and the next cursor.
 
-    Of all clusters that had a name, or of this very one, or of all.
+    `cluster` matches all clusters that ever had that name; `cluster_uuid` exactly one.
     """
     rows = _snapshots(cluster, cluster_uuid)
     if before:
@@ -117,8 +120,10 @@ def snapshot_total(*, cluster: str = "", cluster_uuid: str = "") -> SnapshotTota
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VerificationView:
-    """The newest snapshot of a cluster that was restored on trial, and how long that
-    took; `is_old` when it says little about today."""
+    """A cluster's newest verified snapshot and how long its test restore took.
+
+    `is_old` means that the snapshot is too old to count as a current backup.
+    """
 
     taken_at: datetime
     proven_at: datetime
@@ -127,7 +132,7 @@ class VerificationView:
 
 
 class _UuidText(Func):
-    """An ID as manifests have it. SQLite keeps those of clusters without hyphens."""
+    """A UUID as hyphenated text, as in manifests. SQLite stores it without hyphens."""
 
     template = "CAST(%(expressions)s AS text)"
     output_field = CharField()
@@ -139,13 +144,13 @@ class _UuidText(Func):
 
 
 def newest_verified() -> Subquery:
-    """When the last proven snapshot of each cluster in a question was taken."""
+    """Return a subquery for when each cluster's newest verified snapshot was taken."""
     verified = _verified(_UuidText(OuterRef("pk")))
     return Subquery(verified.values("taken_at")[:1])
 
 
 def is_old(taken_at: datetime) -> bool:
-    """Whether a snapshot says little about today."""
+    """Return whether a snapshot is too old to count as a current backup."""
     return timezone.now() - taken_at > _MAX_BACKUP_AGE
 
 
@@ -155,7 +160,7 @@ def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
 
 
 def last_verification(cluster_uuid: str) -> VerificationView | None:
-    """What one can rely on when the worst happens."""
+    """Return the cluster's newest verified snapshot, if there is one."""
     row = _verified(cluster_uuid).first()
     if row is None or row.proven_at is None:
         return None
@@ -168,7 +173,7 @@ def last_verification(cluster_uuid: str) -> VerificationView | None:
 
 
 def verification_failure(cluster_uuid: str) -> str:
-    """Why the cluster's latest test restore failed; empty if it did not."""
+    """Return why the cluster's latest test restore failed, or "" if it did not."""
     failed = _failed_verifications().filter(cluster__pk=cluster_uuid).last()
     if failed is None:
         return ""
@@ -178,7 +183,10 @@ def verification_failure(cluster_uuid: str) -> str:
 
 
 def _failed_verifications() -> QuerySet[Operation]:
-    """Oldest first. A test that could not start its member leaves no other record."""
+    """Return failed test restores, oldest first.
+
+    A test whose member could not start leaves no other record.
+    """
     tests = Operation.objects.filter(kind=OperationKind.PROVE, state__in=FAILED_STATES)
     return tests.order_by("created_at")
 
@@ -188,12 +196,12 @@ def snapshot_row(snapshot_id: uuid.UUID) -> SnapshotRow:
 
 
 def snapshot_rows(rows: QuerySet[Snapshot]) -> tuple[SnapshotRow, ...]:
-    """As they are shown, newest first."""
+    """Convert snapshots to rows, newest first."""
     return _rows(list(rows.order_by("-taken_at", "-pk")))
 
 
 def cluster_uuid(name: str) -> str:
-    """What a cluster has for itself, whatever had its name before."""
+    """Return the cluster's UUID, which unlike its name is never reused."""
     return str(find_cluster(name).pk)
 
 
@@ -206,7 +214,7 @@ def _snapshots(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
 
 
 def get_snapshot(snapshot_id: uuid.UUID | str) -> Snapshot:
-    """By its ID; NotFoundError, also once somebody has deleted it."""
+    """Return a snapshot by ID; raise NotFoundError if it is missing or deleted."""
     try:
         row = _snapshots("", "").filter(pk=uuid.UUID(str(snapshot_id))).first()
     except ValueError:

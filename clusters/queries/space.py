@@ -1,4 +1,4 @@
-"""The database of a cluster: how large it is, how it grew, and when it will be full."""
+"""A cluster's database size, its growth, and when it will be full."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.texts import translate
 
 _HOUR, _DAY = 3_600, 86_400
-# Up to two days are told in hours.
+# Times of up to two days are shown in hours.
 _IN_HOURS = 2 * _DAY
 
 
@@ -27,11 +27,11 @@ class SizeSample(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DatabaseSpace:
-    """The database that is nearest to its quota, in bytes; None is not known now.
+    """The database closest to its quota, in bytes; None means unknown.
 
-    Defragmenting gives back what is `free`. Without a `quota` there is no limit.
-    `full_at` and its sentence `outlook` are only there while it grows steadily. `day`
-    has a sample for each five minutes, `month` one for each three hours.
+    `free` is what defragmenting would reclaim. Without a `quota` there is no limit.
+    `full_at` and its message `outlook` are set only during steady growth. `day` has one
+    sample per five minutes, `month` one per three hours.
     """
 
     size: int | None
@@ -65,7 +65,7 @@ def database_space(name: str) -> DatabaseSpace:
 
 
 def _compaction_note(cluster: Cluster) -> str:
-    """Empty if etcd or the panel compacts regularly, and for a discovery store."""
+    """Return advice, or "" for a store or if etcd or the panel compacts regularly."""
     is_scheduled = cluster.free_space_days and not cluster.hands_off
     if auto_compacts(cluster.options) or is_scheduled or cluster.serves:
         return ""

@@ -1,4 +1,4 @@
-"""Discovery stores: where they are, how they are, and what was registered there."""
+"""Discovery stores with their addresses, status and tokens."""
 
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -20,8 +20,10 @@ from clusters.queries.verdicts import HealthSummaryView
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StoreRow:
-    """One store. `usable` is None until it was looked at; the addresses are those that
-    members and that the panel use."""
+    """One store. `usable` is None until the first check.
+
+    Members use `member_url`; the panel uses `panel_url`.
+    """
 
     name: str
     protocol: str
@@ -51,7 +53,7 @@ class StoreRow:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StorePage(StoreRow):
-    """The same with its tokens; `generation` is the managed cluster's."""
+    """A store with its tokens; `generation` is that of the managed cluster."""
 
     generation: int | None
     created_by: str
@@ -79,12 +81,12 @@ def store_page(name: str) -> StorePage:
 
 
 def visible_store(page: StorePage, user: AbstractBaseUser | AnonymousUser) -> StorePage:
-    """The same page; for a reader who may only look, without its fresh tokens."""
+    """Return the page, hiding the addresses of unused tokens from viewers."""
     return replace(page, tokens=visible_tokens(page.tokens, user))
 
 
 def dependent_clusters(name: str) -> tuple[str, ...]:
-    """Clusters whose members may be registering in the store just now."""
+    """Return the clusters whose members may be registering in the store now."""
     create_kinds = select_kinds(lambda rules: rules.rolls_back)
     building = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=create_kinds)
     waiting = Cluster.objects.filter(ticket__store=name, operations__in=building)
@@ -121,7 +123,7 @@ def _row(store: Store) -> dict[str, Any]:
 
 
 def _state(store: Store, observation: Observation | None) -> dict[str, Any]:
-    """Whether it can be used; a lost key is told before anybody looks again."""
+    """Return the status fields; a lost key is reported without waiting for a check."""
     if (lost := store.lost_key) is not None:
         return {
             "usable": False,
@@ -141,7 +143,7 @@ def _state(store: Store, observation: Observation | None) -> dict[str, Any]:
 
 
 def _managed_fields(store: Store, facts: dict[str, Any]) -> dict[str, Any]:
-    """What only a store that the panel runs has."""
+    """Return the fields that only a managed store has."""
     if store.cluster is None:
         return {
             "version": facts.get("version", ""),

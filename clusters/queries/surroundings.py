@@ -1,4 +1,4 @@
-"""What a request is compared with, read once for a whole page."""
+"""The hosts and stores that requests are validated against, read once per page."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from clusters.queries.places import discovery_resources
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ProvisioningEnvironment:
-    """The hosts, as people and as drafts see them, and the discovery stores."""
+    """The hosts, as views and as placement candidates, and the discovery stores."""
 
     hosts: tuple[HostView, ...]
     offers: Mapping[str, HostCandidate]

@@ -1,7 +1,8 @@
-"""Put sentences into the language of the reader.
+"""Translate messages into the active language.
 
-The database keeps a sentence as its English template. `reworded.json` says what each
-template of an earlier version reads today, so that stored sentences keep up.
+The database stores a message as its English template. `reworded.json` maps the
+templates of earlier versions to their current wording, so stored messages stay
+translatable.
 """
 
 import json
@@ -17,7 +18,7 @@ from clusters.queries import words
 
 _REWORDED = Path(__file__).with_name("reworded.json")
 
-# The values of a sentence that are code words, by their names.
+# Message parameters that hold codes, with the function that translates each.
 _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
     "kind": words.translate_code,
     "state": words.translate_code,
@@ -30,7 +31,7 @@ _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
 
 
 def translate(text: Text) -> str:
-    """A sentence with its values, in the language of this request."""
+    """Translate a message and fill in its parameters."""
     if not text:
         return ""
     params = {name: _value(name, value) for name, value in text.params.items()}
@@ -39,7 +40,7 @@ def translate(text: Text) -> str:
 
 
 def current_template(template: str) -> str:
-    """Today's wording of a template that an earlier version stored."""
+    """Return the current wording of a template that an earlier version stored."""
     newer = load_rewordings()
     while template in newer:
         template = newer[template]
@@ -48,18 +49,18 @@ def current_template(template: str) -> str:
 
 @cache
 def load_rewordings() -> Mapping[str, str]:
-    """Each template that was reworded, with what replaced it."""
+    """Return the map from each old template to its replacement."""
     table: dict[str, str] = json.loads(_REWORDED.read_text(encoding="utf-8"))
     return table
 
 
 def translate_stored(text: Mapping[str, Any] | None) -> str:
-    """The same, for a sentence as the database keeps it."""
+    """Translate a message in its stored JSON form."""
     return translate(Text.from_json(text))
 
 
 def translate_evidence(lines: list[Any]) -> tuple[str, ...]:
-    """What was seen: sentences, and words from outside as they are."""
+    """Translate stored messages and pass external output through unchanged."""
     return tuple(translate_stored(x) if isinstance(x, Mapping) else x for x in lines)
 
 

@@ -1,4 +1,4 @@
-"""Discovery tokens, and who registered under them from where."""
+"""Discovery tokens and the members registered with them."""
 
 import uuid
 from collections.abc import Iterable
@@ -57,7 +57,7 @@ class TokenRow:
 def token_list(
     *, store: str = "", before: str = "", limit: int = PAGE_SIZE
 ) -> tuple[tuple[TokenRow, ...], str | None]:
-    """One page of tokens, newest first, and the last ID when there are more."""
+    """Return one page of tokens, newest first, and the next cursor."""
     rows = DiscoveryToken.objects.select_related("store", "created_by")
     if store:
         rows = rows.filter(store__name=store)
@@ -91,7 +91,7 @@ def token_row(token_id: uuid.UUID) -> TokenRow:
 def visible_tokens(
     rows: Iterable[TokenRow], user: AbstractBaseUser | AnonymousUser
 ) -> tuple[TokenRow, ...]:
-    """The same rows; for a reader who may only look, without what lets in members."""
+    """Hide unused tokens' addresses from viewers, as they let members register."""
     if not is_viewer(user):
         return tuple(rows)
     return tuple(

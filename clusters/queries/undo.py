@@ -1,4 +1,4 @@
-"""What the undo of a cluster's last restore returns to."""
+"""The pre-restore data that an undo returns to, and the undo's validation."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -33,7 +33,7 @@ class PreRestoreData:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PreRestoreView:
-    """What a cluster held before a restore; `since` is when that was."""
+    """A cluster's pre-restore data; `since` is the time of the restore."""
 
     since: datetime
     kept_until: datetime
@@ -41,7 +41,7 @@ class PreRestoreView:
 
 
 def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
-    """None if the cluster was not restored, or the undo has expired."""
+    """Return the data, or None if there was no restore or the undo has expired."""
     if not cluster.earlier:
         return None
     spec = ClusterSpec.from_json(cluster.earlier["spec"])
@@ -66,14 +66,16 @@ def pre_restore_view(name: str) -> PreRestoreView | None:
 
 
 def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
-    """The part of a request that has the volumes of the previous restore saved first.
-    Without a snapshot, nothing would lead to them after another restore."""
+    """Return request fields that save the previous restore's volumes first.
+
+    Without a snapshot, nothing would refer to them after another restore.
+    """
     previous = find_pre_restore_data(cluster)
     return {"earlier": True} if previous and previous.snapshot is None else {}
 
 
 def undo_problems(name: str) -> Iterator[Problem]:
-    """Errors and warnings about an undo."""
+    """Yield the errors and warnings for an undo."""
     cluster = find_cluster(name)
     previous = find_pre_restore_data(cluster)
     if not cluster.earlier:

@@ -1,4 +1,4 @@
-"""The way from one release to another, in the reader's language."""
+"""The upgrade or downgrade path between two releases, for display."""
 
 from dataclasses import dataclass
 
@@ -10,7 +10,7 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ReleaseStepView:
-    """One release on the way."""
+    """One release on the path, why it is needed and how to go back from it."""
 
     version: str
     reason: str
@@ -19,7 +19,7 @@ class ReleaseStepView:
 
 
 def release_path(current: str, goal: str) -> tuple[ReleaseStepView, ...]:
-    """To the goal; to the newest release where that is further on."""
+    """Return the path to `goal`, continued to the newest release for an upgrade."""
     start, end = Version.parse(current), Version.parse(goal)
     if start is None or end is None:
         return ()

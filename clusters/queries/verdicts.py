@@ -1,4 +1,4 @@
-"""How a cluster is in one word, with why and what to do, and whether that is recent."""
+"""A cluster's health summary: state, cause, advice and whether it is recent."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -30,9 +30,9 @@ from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.texts import translate, translate_stored
 
 READ_ONLY = "read-only"
-# A cluster is looked at every 5 s. What is that old is told, and not believed.
+# Health checks run every 5 s. A result this old is shown but not trusted.
 STALE_AFTER = timedelta(seconds=60)
-# By the database's clock, as the look itself; an annotation named `is_fresh`.
+# Uses the database clock, as observations do. Annotate it as `is_fresh`.
 IS_FRESH = Case(
     When(observation__seen_at__gt=Now() - STALE_AFTER, then=Value(value=True)),
     default=Value(value=False),
@@ -41,7 +41,7 @@ IS_FRESH = Case(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class NoteView:
-    """One more thing to know: what, what to do, and the lines that do it."""
+    """An additional finding, with advice and the commands that fix it."""
 
     code: str
     what: str
@@ -51,7 +51,7 @@ class NoteView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HealthSummaryView:
-    """What, why, what to do. `code` names what is wrong beside the count of members."""
+    """The state, cause and advice. `code` names a problem other than members down."""
 
     state: str
     what: str
@@ -63,7 +63,7 @@ class HealthSummaryView:
 
     @property
     def label(self) -> str:
-        """The state as people see it. For programs, read-only stays `degraded`."""
+        """Return the display state. For programs, read-only stays `degraded`."""
         codes = {self.code, *(note.code for note in self.notes)}
         has_alarm = bool(codes & {IssueCode.NO_SPACE, IssueCode.CORRUPT})
         is_degraded = self.state == ClusterState.DEGRADED
@@ -71,7 +71,7 @@ class HealthSummaryView:
 
     @property
     def is_out_of_date(self) -> bool:
-        """It was seen, but too long ago: the worker is not running, or is very busy."""
+        """Return whether the last check is stale: the worker is down or overloaded."""
         return self.state == ClusterState.UNKNOWN and bool(self.do)
 
     @property
@@ -82,12 +82,12 @@ class HealthSummaryView:
 
     @property
     def is_shut_out(self) -> bool:
-        """The panel has no login that the cluster takes."""
+        """Return whether the panel has no credentials that the cluster accepts."""
         return any(note.code == IssueCode.AUTH_ON for note in self.notes)
 
 
 def with_state(rows: QuerySet[Cluster]) -> QuerySet:
-    """Clusters with the state that `get_health_summary` would give them, as `state`."""
+    """Annotate clusters with the `state` that `get_health_summary` would return."""
     running = Operation.objects.filter(
         cluster_name=OuterRef("name"), state__in=ACTIVE_STATES
     )
@@ -133,7 +133,7 @@ def _row_count(rows: QuerySet) -> Subquery:
 def get_health_summary(
     cluster: Cluster, running: Operation | None
 ) -> HealthSummaryView:
-    """What is being done, otherwise what was seen, unless that is long ago."""
+    """Summarize the running operation, else the last health check unless stale."""
     if running is not None and (state := running.rules.state):
         what = translate(running.rules.state_message)
         return HealthSummaryView(state=state.value, what=what, why="", do="")

@@ -1,4 +1,4 @@
-"""What is asked of the members of a cluster, with all that it is judged by."""
+"""A requested change to a cluster's members, and its validation context."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -14,16 +14,17 @@ from clusters.models.operation import OperationKind
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ChangeRequest:
-    """What is asked of the members of a cluster.
+    """A requested change to a cluster's members.
 
-    `member` is the one that it is about. A new one is called `name` and runs on one of
-    the `hosts`; the panel chooses where they are empty. `size` is that of a resize, and
-    `options` are those to change, None for etcd's own default; `container` has what is
-    to change of the members' containers (core.container_settings). `version` is the
-    release to run next, in an `image` if the panel cannot tell which; empty: the next
-    one on the way. What somebody changed by hand is kept, or taken back if not `keeps`.
-    If a member does not come back, all are taken back; with `pause_on_failure`, a
-    person decides. `no_snapshot`: none is taken before an upgrade or a shrinking.
+    `member` is the member to act on. A new member gets `name` and runs on one of
+    `hosts`; the panel chooses if they are empty. `size` is the target of a resize.
+    `options` are the etcd options to change, None for etcd's default, and `container`
+    the container settings. `version` is the target release, empty for the next one on
+    the path; `image` is needed if the panel cannot derive it.
+
+    `keeps` accepts manual changes to the member list instead of reverting them. If a
+    member fails to start, all are rolled back, unless `pause_on_failure` leaves the
+    decision to a user. `no_snapshot` skips the snapshot before an upgrade or a shrink.
     """
 
     kind: OperationKind
@@ -42,7 +43,7 @@ class ChangeRequest:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ChangeContext:
-    """A wish with all that it is judged by."""
+    """A change request with the state that it is validated against."""
 
     spec: ClusterSpec
     change_request: ChangeRequest

@@ -1,10 +1,10 @@
-"""Code words that people meet: kinds, states, steps. English shows them as they are."""
+"""Translate the codes of kinds, states and steps. English shows them unchanged."""
 
 from django.utils.translation import gettext, gettext_noop
 
 _CODES = frozenset(
     (
-        # What is done to a cluster
+        # Kinds of operations
         gettext_noop("create"),
         gettext_noop("delete"),
         gettext_noop("repair"),
@@ -42,7 +42,7 @@ _CODES = frozenset(
         gettext_noop("restore_data"),
         gettext_noop("keep_data"),
         gettext_noop("verify_writes"),
-        # Operations, steps and checks
+        # States of operations, steps and checks
         gettext_noop("queued"),
         gettext_noop("running"),
         gettext_noop("succeeded"),
@@ -92,7 +92,7 @@ _CODES = frozenset(
         gettext_noop("leave_network"),
         gettext_noop("remove_network"),
         gettext_noop("forget_cluster"),
-        # Members, clusters and hosts as seen
+        # Observed states of members, clusters and hosts
         gettext_noop("started"),
         gettext_noop("unstarted"),
         gettext_noop("unreachable"),
@@ -106,7 +106,7 @@ _CODES = frozenset(
         gettext_noop("deleting"),
         gettext_noop("usable"),
         gettext_noop("unusable"),
-        # Members as asked, and where they run
+        # Member roles and host kinds
         gettext_noop("voter"),
         gettext_noop("learner"),
         gettext_noop("proxy"),
@@ -121,13 +121,13 @@ _CODES = frozenset(
         gettext_noop("burnt"),
         gettext_noop("refused"),
         gettext_noop("expired"),
-        # Doors
+        # Interfaces
         gettext_noop("form"),
         gettext_noop("admin"),
         gettext_noop("rest"),
         gettext_noop("command"),
         gettext_noop("panel"),
-        # What stands instead of a member's answer
+        # Errors in place of a member's response
         gettext_noop("connection refused"),
         gettext_noop("no route to host"),
         gettext_noop("deadline exceeded"),
@@ -145,28 +145,28 @@ _CODES = frozenset(
 
 
 def translate_code(code: str) -> str:
-    """A code word in the reader's language; anything else as it is."""
+    """Translate a known code; return anything else unchanged."""
     return gettext(code) if code in _CODES else code
 
 
 def translate_step(key: str) -> str:
-    """What a step does and to what: the first of its words is the kind."""
+    """Translate a step key, which is its kind followed by its target."""
     kind, space, target = key.partition(" ")
     return f"{translate_code(kind)}{space}{target}"
 
 
 def translate_unit(name: str) -> str:
-    """A unit of numbers with the blank before it."""
+    """Translate a unit, keeping its leading space."""
     return name.replace(name.strip(), translate_code(name.strip()))
 
 
 def format_actor(name: str) -> str:
-    """Who asked: a person's name, or in brackets the door when it was nobody's."""
+    """Return a user name, or the translated "(interface)" if there was no user."""
     if not name.startswith("("):
         return name
     return gettext("({door})").replace("{door}", translate_code(name[1:-1]))
 
 
 def translate_codes(codes: str) -> str:
-    """Code words with commas between them."""
+    """Translate a comma-separated list of codes."""
     return gettext(", ").join(translate_code(code) for code in codes.split(", "))

@@ -1,1 +1,1 @@
-"""Where snapshots are kept."""
+"""Snapshot storage: the local folder, uploads and backup destinations."""

@@ -1,8 +1,7 @@
-"""Files that come from elsewhere: taken in piece by piece, and refused as early as can
-be told.
+"""Snapshot uploads, received in chunks and rejected as early as possible.
 
-Each lies in a folder apart until it is known to be a snapshot. Its lock tells that
-somebody still writes it, and ends with the process.
+Each upload stays in its own staging folder until it is known to be a snapshot. Its lock
+shows that it is still being written, and is released when the process exits.
 """
 
 import fcntl
@@ -32,24 +31,25 @@ from clusters.snapshots.strangers import (
 )
 from clusters.snapshots.unpacking import Unpacker
 
-# No key of a snapshot begins so: no list has what is in it.
+# No snapshot key starts like this, so the folder's content is never listed.
 _STAGING_FOLDER = ".arriving"
 _PART, _NAME, _LOCK = ".part", "data", ".lock"
-# So often it is seen whether there is room for more.
+# Free space is checked each time this many bytes have arrived.
 _SPACE_CHECK_BYTES = 16 * 1024**2
 
 
 class UploadStaging:
-    """All files that come to a folder of snapshots just now."""
+    """The staging area for all uploads in progress to one snapshot folder."""
 
     def __init__(self, root: Path) -> None:
         self.folder = root / _STAGING_FOLDER
 
     @contextmanager
     def receive(self, max_bytes: int) -> Iterator["IncomingSnapshot"]:
-        """A new one; all of them together may have `max_bytes`.
+        """Yield a new upload; `max_bytes` limits all concurrent uploads together.
 
-        Who takes it in gives its folder another name. What has none in the end goes.
+        The caller keeps the upload by renaming its folder; otherwise it is deleted on
+        exit.
         """
         self.clean_up()
         folder = self.folder / f"{secrets.token_hex(8)}{_PART}"
@@ -67,7 +67,7 @@ class UploadStaging:
             upload_lock.close()
 
     def clean_up(self) -> None:
-        """Remove what a killed process has left."""
+        """Delete uploads left by killed processes."""
         if not self.folder.is_dir():
             return
         with self._lock_staging():
@@ -76,12 +76,12 @@ class UploadStaging:
                     _remove(lock.with_suffix(_PART))
 
     def _lock_staging(self) -> BinaryIO:
-        """Meanwhile no other process makes a lock, or takes one for left."""
+        """Keep other processes from creating upload locks or treating one as stale."""
         return _open_locked(self.folder / "alone", "ab")
 
 
 def _open_locked(path: Path, mode: str, flags: int = 0) -> BinaryIO:
-    """A file that is locked until it is closed."""
+    """Open a file with an exclusive lock that lasts until it is closed."""
     file = cast(BinaryIO, path.open(mode))
     try:
         fcntl.flock(file, fcntl.LOCK_EX | flags)
@@ -97,7 +97,7 @@ def _remove(folder: Path) -> None:
 
 
 class IncomingSnapshot:
-    """One file while it comes. SpecError when it is no snapshot, or has no room."""
+    """One upload in progress. Raises SpecError if it is invalid or too large."""
 
     def __init__(self, path: Path, max_bytes: int) -> None:
         self.path = path
@@ -117,7 +117,7 @@ class IncomingSnapshot:
         self._file.close()
 
     def expect(self, size: int) -> None:
-        """Refuse what is known to be too large before any of it has come."""
+        """Reject an upload by its declared size, before receiving any data."""
         if size > self._max_bytes:
             raise _too_large_error(self._max_bytes)
         with translate_os_errors(self.path.parent):
@@ -169,7 +169,9 @@ class IncomingSnapshot:
                 self.write(chunk)
 
     def _convert_member_database(self) -> None:
-        """Make it a snapshot: drop the preallocated space, and append the checksum."""
+        """Convert to a snapshot: drop the preallocated space and append the
+        checksum.
+        """
         with map_file(self._file) as data:
             meta = newest_meta(data)
         self._file.truncate(meta.size if meta else self.size)
@@ -187,7 +189,7 @@ class IncomingSnapshot:
             raise error
 
     def _check_space(self) -> None:
-        """With all others that come at the same time."""
+        """Check the size limit across all concurrent uploads, and the free space."""
         total_size = 0
         for path in self.path.parent.parent.glob(f"*{_PART}/{_NAME}"):
             with suppress(FileNotFoundError):

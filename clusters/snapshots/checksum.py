@@ -1,4 +1,4 @@
-"""The SHA-256 that etcd writes behind the database of a snapshot."""
+"""The SHA-256 trailer that etcd appends to the database in a snapshot."""
 
 import hashlib
 
@@ -6,7 +6,7 @@ TRAILER_BYTES = 32
 
 
 class Checksum:
-    """Follows a file whose end is not known before it is there."""
+    """Incremental checksum of a stream whose length is not known in advance."""
 
     def __init__(self) -> None:
         self._body = hashlib.sha256()
@@ -17,17 +17,17 @@ class Checksum:
             chunk = self._last + chunk
         else:
             self._body.update(self._last)
-        self._body.update(memoryview(chunk)[:-TRAILER_BYTES])  # without a copy of it
+        self._body.update(memoryview(chunk)[:-TRAILER_BYTES])  # avoids a copy
         self._last = chunk[-TRAILER_BYTES:]
 
     @property
     def is_valid(self) -> bool:
-        """The last bytes are the checksum of all before."""
+        """Whether the last 32 bytes are the SHA-256 of everything before them."""
         return self._body.digest() == self._last
 
     @property
     def file_sha256(self) -> str:
-        """That of the whole file."""
+        """The SHA-256 of the entire file, including the trailer."""
         digest = self._body.copy()
         digest.update(self._last)
         return digest.hexdigest()

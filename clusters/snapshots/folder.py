@@ -1,7 +1,7 @@
-"""Snapshots in a folder of this machine: CLUSTER-UUID/TIME-rREVISION.db and .json.
+"""Local snapshot storage: CLUSTER-UUID/TIME-rREVISION.db and its .json manifest.
 
-The folder is the truth. A snapshot counts as soon as both of its files have their
-names, which they get last: a `.part` is not finished.
+The folder is the source of truth. A snapshot exists once both files have their final
+names, which is the last step of saving; a `.part` file is unfinished.
 """
 
 import json
@@ -22,12 +22,12 @@ from clusters.snapshots.checksum import Checksum
 
 PART_SUFFIX = ".part"
 _DATA_SUFFIX, _MANIFEST_SUFFIX = ".db", ".json"
-# The disk works on so much while the next piece comes.
+# Start writeback after this many bytes, so the disk works while more data arrives.
 _WRITEBACK_BYTES = 8 * 1024**2
 
 
 class SnapshotFolder:
-    """All snapshots below one folder."""
+    """All snapshots under one root folder."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
@@ -38,13 +38,13 @@ class SnapshotFolder:
         return self._root
 
     def keys(self) -> frozenset[str]:
-        """FOLDER/NAME of each that is whole, whoever has put it there."""
+        """Return FOLDER/NAME of every complete snapshot, whoever stored it."""
         return frozenset(
             key for folder in self._folders() for key in _iter_complete_keys(folder)
         )
 
     def manifest(self, key: str) -> Manifest | None:
-        """What is known of one; None when that is not readable, or not of its file."""
+        """Return a snapshot's manifest; None if unreadable or the size differs."""
         try:
             found = Manifest.from_json(read_json(self._path(key, _MANIFEST_SUFFIX)))
             size = self.data(key).stat().st_size
@@ -53,11 +53,11 @@ class SnapshotFolder:
         return found if found.size == size else None
 
     def data(self, key: str) -> Path:
-        """The file that etcdutl restores."""
+        """Return the path of the file that etcdutl restores."""
         return self._path(key, _DATA_SUFFIX)
 
     def free(self) -> int:
-        """How many bytes are left on its disk."""
+        """Return the free bytes on the folder's disk."""
         self._root.mkdir(mode=0o700, parents=True, exist_ok=True)
         return shutil.disk_usage(self._root).free
 
@@ -68,10 +68,10 @@ class SnapshotFolder:
         guard: Callable[[], None],
         complete: Callable[[Manifest], Manifest] = lambda manifest: manifest,
     ) -> Manifest:
-        """Write what comes, check it, and only then give it its name.
+        """Write a snapshot, verify its checksum, and then rename it into place.
 
-        `guard` raises when somebody else has taken over meanwhile. `complete` adds to
-        the manifest what was not known before the copy; it raises if that is missing.
+        `guard` raises if another worker has taken over. `complete` adds to the manifest
+        what was unknown before the copy, and raises if that is unavailable.
         """
         data, manifest_path = (
             self.data(manifest.key),
@@ -94,8 +94,11 @@ class SnapshotFolder:
         return manifest
 
     def store_upload(self, manifest: Manifest, upload: Path) -> None:
-        """Keep the only snapshot of a new cluster: a file that was checked, alone in a
-        folder on the same disk, which gets its name once all is in it."""
+        """Store a validated upload as the first snapshot of a new cluster.
+
+        The file must be alone in a folder on the same disk. That folder is renamed into
+        place once it also holds the manifest.
+        """
         staging, folder = upload.parent, self.data(manifest.key).parent
         with translate_os_errors(folder):
             upload.rename(staging / self.data(manifest.key).name)
@@ -107,12 +110,12 @@ class SnapshotFolder:
             sync_folder(self._root)
 
     def protections(self, key: str) -> set[str]:
-        """The manifest fields that are set and protect a snapshot from retention."""
+        """Return the manifest fields that exempt a snapshot from retention, if set."""
         stored = read_json(self._path(key, _MANIFEST_SUFFIX))
         return {name for name in ("pinned", "keys_dropped_at") if stored.get(name)}
 
     def change(self, key: str, **changes: Any) -> None:
-        """Update fields of a manifest. The caller excludes other writers."""
+        """Update fields of a manifest. The caller must exclude other writers."""
         found = self.manifest(key)
         if found is None or replace(found, **changes) == found:
             return
@@ -124,20 +127,20 @@ class SnapshotFolder:
             part.rename(manifest_path)
 
     def remove(self, key: str) -> None:
-        """Done already is done. Without its manifest it counts no more."""
+        """Delete a snapshot if it exists; the manifest goes first to unlist it."""
         with translate_os_errors(self._root):
             self._path(key, _MANIFEST_SUFFIX).unlink(missing_ok=True)
             self.data(key).unlink(missing_ok=True)
-            with suppress(OSError):  # others are in it
+            with suppress(OSError):  # not empty
                 self.data(key).parent.rmdir()
 
     def discard_partial(self, key: str) -> None:
-        """Drop what a killed worker has begun of one."""
+        """Delete the partial files that a killed worker left for a snapshot."""
         for final_path in (self.data(key), self._path(key, _MANIFEST_SUFFIX)):
             _part_path(final_path).unlink(missing_ok=True)
 
     def clean_up(self, key: str) -> None:
-        """Finish or drop what a killed worker left of a snapshot that nobody writes.
+        """Finish or delete a killed worker's snapshot that has no active writer.
 
         The data file is renamed only after the manifest is complete.
         """
@@ -151,7 +154,7 @@ class SnapshotFolder:
             _part_path(manifest_path).unlink()
 
     def unfinished(self) -> frozenset[str]:
-        """The keys of snapshots that have a partial file."""
+        """Return the keys of snapshots that have a partial file."""
         return frozenset(
             f"{folder.name}/{Path(part.stem).stem}"
             for folder in self._folders()
@@ -165,7 +168,7 @@ class SnapshotFolder:
                 for path in self._root.iterdir()
                 if path.is_dir() and path.name != "lost+found"
             )
-            # Files that are being uploaded have a folder of their own (arriving.py).
+            # Skip the staging folder for uploads (uploads.py).
             yield from (path for path in folders if not path.name.startswith("."))
 
     def _path(self, key: str, suffix: str) -> Path:
@@ -191,7 +194,10 @@ def _iter_complete_keys(folder: Path) -> Iterator[str]:
 
 
 def _write_data(path: Path, chunks: Iterable[bytes]) -> tuple[int, str]:
-    """The size and the SHA-256 of the whole file; Unavailable when it is not whole."""
+    """Write the file and return its size and SHA-256.
+
+    Raises Unavailable if the checksum trailer does not match.
+    """
     checksum, size, flushed = Checksum(), 0, 0
     with path.open("xb") as file:
         for chunk in chunks:

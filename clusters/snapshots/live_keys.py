@@ -1,19 +1,20 @@
-"""Count the keys that etcd has, of a file with all that ever happened to each."""
+"""Counting the live keys in an etcd database from its revision history."""
 
 import hashlib
 import mmap
 
-# Of all that is noted at a time; more keys take more than one reading.
+# Maximum size of the hash table; more keys take several passes.
 MAX_SLOTS = 1 << 22
 _OCCUPIED, _LIVE = 0b10, 0b01
 _LONG_KEY_BYTES = 1 << 16
 
 
 class LiveKeyCounter:
-    """A key lives when the last that was noted of it was no deletion.
+    """Counts the keys whose last recorded revision is not a deletion.
 
-    Eight bytes stand for each key, in a table of fixed size: a set of Python needs ten
-    times as much. Of keys in several `parts`, only those of one are counted.
+    Each key takes eight bytes in a fixed-size hash table; a Python set needs ten times
+    as much. If the keys are split into several `parts`, only those of one `part` are
+    counted.
     """
 
     def __init__(self, max_keys: int, part: int = 0, parts: int = 1) -> None:
@@ -42,7 +43,7 @@ class LiveKeyCounter:
 
 
 def count_passes(max_keys: int) -> int:
-    """How many readings it takes, so that no table is ever more than half full."""
+    """Return the number of passes needed to keep the table at most half full."""
     return max(1, -(-2 * max_keys // MAX_SLOTS))
 
 

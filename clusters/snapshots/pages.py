@@ -1,11 +1,11 @@
-"""Pages of a bbolt database, the file in which etcd keeps its data.
+"""Reader for bbolt, the database format in which etcd stores its data.
 
-A page begins with its number, its kind and how much is in it. Branches lead to leaves,
-leaves have keys with their values, and a value can be a bucket: another tree. Source:
+A page header holds the page's number, kind and entry count. Branch pages point to leaf
+pages, leaves hold keys and values, and a value can be a bucket: another tree. Source:
 https://github.com/etcd-io/bbolt, `internal/common`.
 
-Anybody can make such a file: every number in it is checked before it is used, and no
-tree may have more pages than there are.
+The file is untrusted: every number is checked before use, and a tree may not have more
+pages than the file.
 """
 
 import mmap
@@ -16,36 +16,36 @@ from dataclasses import dataclass
 from typing import BinaryIO
 
 _MAGIC, _VERSION = 0xED0CDAED, 2
-_PAGE_HEADER = struct.Struct("<QHHI")  # number, kind, count, pages that follow
+_PAGE_HEADER = struct.Struct("<QHHI")  # number, kind, count, overflow pages
 _META = struct.Struct("<IIIIQQQQQQ")
-_BRANCH_ENTRY = struct.Struct("<IIQ")  # where the key is, its size, page
-_LEAF_ENTRY = struct.Struct("<IIII")  # kind, where the key is, its size, the value's
+_BRANCH_ENTRY = struct.Struct("<IIQ")  # key offset, key size, page
+_LEAF_ENTRY = struct.Struct("<IIII")  # kind, key offset, key size, value size
 _BUCKET = struct.Struct("<QQ")  # page, sequence
 _IS_BRANCH, _IS_LEAF = 0x01, 0x02
 _PAGE_SIZES = tuple(1 << power for power in range(10, 17))
-# A tree of 4 levels has more than any etcd can hold.
+# Four levels already hold more than any etcd can store.
 _MAX_DEPTH = 16
 _MAX_KEY_BYTES = 32768
 _MAX_RESIDENT_BYTES = 8 << 20
-# Of what is read at once: such as the members, each with its addresses.
+# Limits for buckets that are read at once, such as the members with their addresses.
 MAX_SMALL_ENTRIES = 100
 _MAX_SMALL_VALUE_BYTES = 1 << 14
-# What ends with the first piece of a file: a page's head, and what `_META` says.
+# The bytes needed to read a meta page: the page header and `_META`.
 HEAD_BYTES = _PAGE_HEADER.size + _META.size
 
 
 def map_file(file: BinaryIO) -> AbstractContextManager[mmap.mmap]:
-    """A file that is not empty, as if it were in memory."""
+    """Memory-map a non-empty file for reading."""
     return closing(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
 
 
 class DamagedDatabaseError(Exception):
-    """What is written there can not be what bbolt has written."""
+    """The file's content is not a valid bbolt database."""
 
 
 @dataclass(frozen=True, slots=True)
 class Meta:
-    """Where a database begins, and how many pages it has."""
+    """A meta page: the database's root page and its size in pages."""
 
     page_size: int
     root: int
@@ -54,12 +54,12 @@ class Meta:
 
     @property
     def size(self) -> int:
-        """How many bytes all pages have."""
+        """The total size of all pages in bytes."""
         return self.page_size * self.pages
 
 
 def read_meta(data: bytes | mmap.mmap, start: int = 0) -> Meta | None:
-    """What stands on one of the first two pages; None when it is not sound."""
+    """Parse one of the two meta pages; return None if it is invalid."""
     if len(data) < start + HEAD_BYTES:
         return None
     at = start + _PAGE_HEADER.size
@@ -74,14 +74,14 @@ def read_meta(data: bytes | mmap.mmap, start: int = 0) -> Meta | None:
 
 
 def newest_meta(data: bytes | mmap.mmap) -> Meta | None:
-    """Of the first two pages, that of the later transaction."""
+    """Return the valid meta page with the later transaction, if any."""
     starts = (0, *_PAGE_SIZES)
     found = [meta for start in starts if (meta := read_meta(data, start))]
     return max(found, key=lambda meta: meta.transaction, default=None)
 
 
 def _fnv(content: bytes) -> int:
-    """FNV-1a, of 64 bits."""
+    """Return the 64-bit FNV-1a hash."""
     checksum = 0xCBF29CE484222325
     for byte in content:
         checksum = (checksum ^ byte) * 0x100000001B3 & 0xFFFFFFFFFFFFFFFF
@@ -90,7 +90,7 @@ def _fnv(content: bytes) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Leaf:
-    """One page with keys: where it begins and ends, and how many it has."""
+    """A leaf page: its start and end offsets and its number of keys."""
 
     start: int
     end: int
@@ -98,7 +98,7 @@ class Leaf:
 
 
 class Database:
-    """The trees of one file."""
+    """The B+ trees of one bbolt file."""
 
     def __init__(self, data: mmap.mmap, meta: Meta) -> None:
         self.data = data
@@ -106,7 +106,7 @@ class Database:
         self._end = min(meta.size, len(data))
 
     def buckets(self) -> dict[bytes, int]:
-        """Where the head of each bucket is, by its name."""
+        """Map each bucket's name to the offset of its header."""
         found: dict[bytes, int] = {}
         for leaf in self._leaves(self._page(self._meta.root)):
             if len(found) + leaf.count > MAX_SMALL_ENTRIES:
@@ -116,7 +116,7 @@ class Database:
         return found
 
     def read_small_bucket(self, bucket: int) -> dict[bytes, bytes]:
-        """All of a bucket that has but a few short entries."""
+        """Return all entries of a bucket that has only a few short ones."""
         found: dict[bytes, bytes] = {}
         for leaf in self.leaves(bucket):
             if len(found) + leaf.count > MAX_SMALL_ENTRIES:
@@ -126,15 +126,15 @@ class Database:
         return found
 
     def leaves(self, bucket: int) -> Iterator[Leaf]:
-        """The pages of a bucket in the order of its keys."""
+        """Yield a bucket's leaf pages in key order."""
         if bucket + _BUCKET.size > self._end:
             raise DamagedDatabaseError
         page, _ = _BUCKET.unpack_from(self.data, bucket)
-        # A small one has no page of its own, and stands right there.
+        # A small bucket is stored inline and has no page of its own.
         yield from self._leaves(self._page(page) if page else bucket + _BUCKET.size)
 
     def entries(self, leaf: Leaf) -> Iterator[tuple[bytes, int, int]]:
-        """Each key, where its value begins and where it ends."""
+        """Yield each key with the start and end offsets of its value."""
         for _, key, value, end in self._entries(leaf):
             yield key, value, end
 
@@ -151,7 +151,7 @@ class Database:
             remaining -= end - start
             if remaining < 0 or len(levels) > _MAX_DEPTH:
                 raise DamagedDatabaseError
-            if remaining < release_at:  # what was read counts as memory of this process
+            if remaining < release_at:  # pages read count as this process's memory
                 release_at = remaining - _MAX_RESIDENT_BYTES
                 self.data.madvise(mmap.MADV_DONTNEED)
             if kind == _IS_LEAF:
@@ -162,7 +162,7 @@ class Database:
                 raise DamagedDatabaseError
 
     def _read_header(self, start: int) -> tuple[int, int, int]:
-        """The kind of a page, how many entries it has, and where it ends."""
+        """Return a page's kind, entry count and end offset."""
         if start + _PAGE_HEADER.size > self._end:
             raise DamagedDatabaseError
         _, kind, count, overflow = _PAGE_HEADER.unpack_from(self.data, start)

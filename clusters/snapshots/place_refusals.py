@@ -1,4 +1,4 @@
-"""What a place refuses, in a sentence with a code."""
+"""Translation of backup destination errors into error codes and advice."""
 
 import re
 from collections.abc import Iterator
@@ -11,11 +11,11 @@ from clusters.core.text import Text, quote, say
 
 UNSUPPORTED = "place_unsupported"
 _STATUS = re.compile(r"status code: (\d{3})")
-# An S3 server says more than its status: <Code>SignatureDoesNotMatch</Code>.
+# S3 errors also carry a code: <Code>SignatureDoesNotMatch</Code>.
 _CODE = re.compile(r"<Code>([A-Za-z]{1,60})</Code>")
 _FORBIDDEN, _NOT_FOUND, _FULL = ("401", "403"), "404", "507"
 _DEBUG_SUFFIX = re.compile(r"\n\s*Debug source:.*", re.DOTALL)
-# The client tells its layers first, and the cause only in the innermost one.
+# The client's errors are nested, and only the innermost one gives the cause.
 _CERTIFICATE = re.compile(r"InvalidCertificate\(\s*(\w{1,60})")
 _INNERMOST = re.compile(r'(?:message|error): "([^"]{1,200})"')
 _NO_SPACE = "No space left on device"
@@ -24,7 +24,7 @@ _WRONG_REGION = re.compile(
     "|IllegalLocationConstraintException|InvalidRegion)"
 )
 _NOT_S3 = re.compile("invalid list response", re.IGNORECASE)
-# Some servers refuse a header with 400 instead of 501.
+# Some servers reject an unsupported header with 400 instead of 501.
 _UNKNOWN_HEADER = re.compile(
     "not ?implemented|unsupported|not supported", re.IGNORECASE
 )
@@ -32,9 +32,9 @@ _UNKNOWN_HEADER = re.compile(
 
 @contextmanager
 def translate_store_errors() -> Iterator[None]:
-    """Turn the errors of the client into BackendError or Unavailable.
+    """Convert object store client errors into BackendError or Unavailable.
 
-    Where "not found" is an answer, the caller catches it inside of this block.
+    If "not found" is an expected result, the caller catches it inside this block.
     """
     try:
         yield

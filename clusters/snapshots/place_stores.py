@@ -1,4 +1,4 @@
-"""Open a bucket or a folder as an object store, and list a folder's copies."""
+"""Object store clients for S3 buckets and folders, and folder listing."""
 
 import os
 import uuid
@@ -34,7 +34,7 @@ def open_bucket_store(
     checksums: bool,
     for_uploads: bool,
 ) -> S3Store:
-    """A client that uses this key and never asks an instance metadata service."""
+    """Return an S3 client that uses only this key, never a metadata service."""
     key: Any = {
         "access_key_id": secrets.access_key,
         "secret_access_key": secrets.secret_key,
@@ -53,7 +53,7 @@ def open_bucket_store(
         "endpoint": location.server,
         "region": location.home_region,
         "virtual_hosted_style_request": location.virtual_host,
-        "disable_bulk_delete": True,  # not every server has it
+        "disable_bulk_delete": True,  # not every server supports it
     }
     if checksums:  # buckets with Object Lock require them
         config["checksum_algorithm"] = "SHA256"
@@ -77,7 +77,7 @@ def open_bucket_store(
 
 @contextmanager
 def _without_aws_variables() -> Iterator[None]:
-    """A new client reads AWS_*, and some of those outrank its arguments."""
+    """Hide AWS_* variables, some of which override a new client's arguments."""
     hidden = {n: os.environ.pop(n) for n in list(os.environ) if n.startswith("AWS_")}
     try:
         yield
@@ -104,9 +104,9 @@ def open_folder_store(location: DestinationAddress) -> LocalStore:
 
 
 def list_folder_files(root: Path) -> dict[str, datetime]:
-    """FOLDER/NAME and modification time of the files one level below `root`.
+    """Map FOLDER/NAME to modification time for files one level below `root`.
 
-    The client's own listing walks the whole disk, stops at lost+found, and hides
+    The client's own listing walks the whole disk, fails at lost+found, and hides
     unfinished files.
     """
     found: dict[str, datetime] = {}

@@ -1,8 +1,8 @@
-"""Copies of snapshots in a folder elsewhere, or in a bucket of an S3 server.
+"""Backup destination: snapshot copies in another folder or an S3 bucket.
 
-They lie there as in the panel's own folder: CLUSTER-UUID/TIME-rREVISION.db and .json,
-and `.age` behind that when they are encrypted. `etcdpanel.json` says that the place is
-one. The manifest comes last: what has none is not finished.
+The layout matches the panel's own folder: CLUSTER-UUID/TIME-rREVISION.db and .json,
+with `.age` appended if encrypted. `etcdpanel.json` marks the location as a destination.
+The manifest is written last, so a copy without one is unfinished.
 """
 
 import json
@@ -41,13 +41,13 @@ from clusters.snapshots.sealing import (
 
 _MARKER_FILE, _KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
 _DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
-# S3's limits for the parts of an upload; 10,000 less a margin for encryption.
+# S3's limits for multipart uploads: 10,000 parts, less a margin for encryption.
 _MIN_PART_BYTES, _MAX_PARTS = 5 << 20, 9_900
 _READ_BYTES = 1 << 20
 _MAX_MANIFEST_BYTES = 1 << 20
 _ABANDONED_AFTER = timedelta(days=1)
-# Only names that the panel gives: the rest of a disk or bucket is somebody else's.
-# In a folder, the client writes to NAME#1 and then renames the file.
+# Matches only names that the panel creates; other files on the disk or bucket are not
+# its own. In a folder, the client writes to NAME#1 and then renames the file.
 _OWN_FILE = re.compile(
     r"(?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
     r"(?P<ending>\.(db|json)(\.age)?)(?P<unfinished>#\d+)?"
@@ -56,14 +56,18 @@ _OWN_FILE = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class StoredManifest:
-    """A manifest at a place, and the ID of the panel that wrote it, if recorded."""
+    """A destination's manifest and the ID of the panel that wrote it, if recorded."""
 
     manifest: Manifest
     panel: str
 
 
 class SnapshotDestination:
-    """One place. BackendError says why it refuses, Unavailable that it is silent."""
+    """One backup destination.
+
+    Methods raise BackendError if it rejects a call and Unavailable if it is
+    unreachable.
+    """
 
     def __init__(
         self,
@@ -84,17 +88,17 @@ class SnapshotDestination:
             self._store = self._uploads = open_folder_store(location)
 
     def shares_disk_with(self, path: Path) -> bool:
-        """Whether it is a folder on the file system that has, or will have, `path`."""
+        """Return whether this is a folder on the file system that would hold `path`."""
         if self._location.is_bucket:
             return False
         existing = next(entry for entry in (path, *path.parents) if entry.exists())
         return existing.stat().st_dev == Path(self._location.address).stat().st_dev
 
     def initialize(self, passphrase: str, *, is_known: bool) -> str:
-        """Find what is there, or make it a place; answers its key, if it has one.
+        """Open or set up the destination, and return its encryption key, if any.
 
-        One that `is_known` must be there already: an empty folder may be one whose disk
-        is not mounted. One that was encrypted never goes on unencrypted.
+        A destination that `is_known` must already be set up: an empty folder may be an
+        unmounted disk. An encrypted destination never falls back to unencrypted.
         """
         marker = self._read_small(_MARKER_FILE)
         if marker is None and (is_known or self._identity):
@@ -116,7 +120,7 @@ class SnapshotDestination:
             self._create(_MARKER_FILE, marker)
             marker = (
                 self._read_small(_MARKER_FILE) or marker
-            )  # somebody else may have been first
+            )  # another panel may have been first
         is_encrypted = _is_encrypted(marker)
         if is_encrypted and not self._identity:
             self._identity = self._unlock_identity(passphrase)
@@ -132,11 +136,11 @@ class SnapshotDestination:
         return self._identity if is_encrypted else ""
 
     def keys(self) -> frozenset[str]:
-        """FOLDER/NAME of each snapshot that is whole there."""
+        """Return FOLDER/NAME of every complete snapshot at the destination."""
         return frozenset(self.manifest_times())
 
     def manifest_times(self) -> dict[str, datetime]:
-        """The same, each with the time when its manifest was last written."""
+        """Map each complete snapshot's key to its manifest's modification time."""
         names = self._list_files()
         data_suffix, manifest_suffix = (
             self._suffix(_DATA_SUFFIX),
@@ -154,7 +158,7 @@ class SnapshotDestination:
         }
 
     def clean_up(self) -> None:
-        """Remove what a killed panel has left without a manifest a day ago."""
+        """Delete unfinished copies that a killed panel left more than a day ago."""
         cutoff = datetime.now(UTC) - _ABANDONED_AFTER
         found = self._list_files()
         data_suffix, manifest_suffix = (
@@ -176,12 +180,12 @@ class SnapshotDestination:
                 self.remove(file["key"])
 
     def manifest(self, key: str) -> Manifest | None:
-        """What is known of one; None when that is not readable."""
+        """Return a snapshot's manifest, or None if it is unreadable."""
         found = self.read_stored_manifest(key)
         return found.manifest if found else None
 
     def read_stored_manifest(self, key: str) -> StoredManifest | None:
-        """The same with the panel that wrote it."""
+        """Return a snapshot's manifest and the panel that wrote it, or None."""
         content = self._read_manifest(key)
         with suppress(ValueError):
             return StoredManifest(
@@ -192,7 +196,7 @@ class SnapshotDestination:
     def save(
         self, manifest: Manifest, chunks: Iterable[bytes], panel: str = ""
     ) -> None:
-        """Copy one there. If `chunks` fails, nothing of it is left."""
+        """Upload a snapshot. If reading `chunks` fails, nothing is left behind."""
         name = f"{manifest.key}{self._suffix(_DATA_SUFFIX)}"
         with translate_store_errors():
             obstore.put(
@@ -212,7 +216,7 @@ class SnapshotDestination:
             self._write_manifest(key, {**content, "pinned": pinned})
 
     def read_chunks(self, key: str) -> Generator[bytes]:
-        """The data of one, as it was before it was copied."""
+        """Stream a snapshot's data, decrypted if necessary."""
         with translate_store_errors():
             try:
                 found = obstore.get(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
@@ -225,7 +229,7 @@ class SnapshotDestination:
         return decrypt_stream(stream, self._identity) if self._identity else stream
 
     def remove(self, key: str) -> None:
-        """Done already is done. Without its manifest it counts no more."""
+        """Delete a copy if it exists; the manifest goes first to unlist it."""
         for suffix in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
             with (
                 translate_store_errors(),
@@ -234,7 +238,7 @@ class SnapshotDestination:
                 obstore.delete(self._store, f"{key}{self._suffix(suffix)}")
 
     def _list_files(self) -> dict[str, datetime]:
-        """File names with their modification times."""
+        """Map each file name to its modification time."""
         if not self._location.is_bucket:
             return list_folder_files(Path(self._location.address))
         with translate_store_errors():
@@ -246,7 +250,7 @@ class SnapshotDestination:
             }
 
     def _read_manifest(self, key: str) -> dict[str, Any]:
-        """The JSON of a manifest; empty if it is missing or damaged."""
+        """Return a manifest's JSON, or {} if it is missing or damaged."""
         found = self._read_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}")
         if found is None:
             return {}
@@ -299,9 +303,9 @@ class SnapshotDestination:
             return bytes(found.bytes())
 
     def _create(self, name: str, content: bytes) -> None:
-        """Write a file unless it exists. The caller reads back which one is there.
+        """Write a file unless it exists. The caller reads back the one that won.
 
-        Some servers ignore the condition and some refuse it. In a folder it needs hard
+        Some servers ignore the condition and some reject it. In a folder it needs hard
         links, which FAT and many network file systems lack.
         """
         if self._read_small(name) is not None:
@@ -322,7 +326,7 @@ class SnapshotDestination:
         self._sync(name)
 
     def _sync(self, name: str) -> None:
-        """A folder's files are to outlive a power cut; a bucket's do."""
+        """Flush a folder's file to survive a power failure; buckets are durable."""
         if self._location.is_bucket:
             return
         path = Path(self._location.address, name)

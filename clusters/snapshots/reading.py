@@ -1,7 +1,7 @@
-"""What the file of a snapshot says of itself, without any etcd at hand.
+"""Reading a snapshot file's revision, key count and members without etcd.
 
 Sources: https://github.com/etcd-io/etcd, `server/storage/schema` for the buckets and
-`api/mvccpb/kv.proto` for what is in `key`.
+`api/mvccpb/kv.proto` for the values in the `key` bucket.
 """
 
 import json
@@ -19,9 +19,9 @@ from clusters.snapshots.pages import (
     newest_meta,
 )
 
-# A key of `key`: eight bytes, `_`, eight bytes, and `t` where something was deleted.
+# A key in the `key` bucket is 8 bytes, `_` and 8 bytes, plus `t` for a deletion.
 _REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
-# More than a member could ever load; each has a leaf entry and a revision at least.
+# More than a member could load. Each takes at least a leaf entry and a revision key.
 _MAX_REVISIONS = 50_000_000
 _MIN_ENTRY_BYTES = 16 + _REVISION_BYTES
 _LOW_SEVEN_BITS = 0x7F
@@ -35,8 +35,11 @@ _Entries = dict[bytes, bytes]
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SnapshotContents:
-    """A snapshot in numbers. `version` is the release of its cluster, such as 3.5.0,
-    and empty where none is written; `members` are their names."""
+    """A summary of a snapshot.
+
+    `version` is its cluster's version, such as 3.5.0, or empty if none is recorded.
+    `members` are the member names.
+    """
 
     revision: int
     compact_revision: int
@@ -48,8 +51,8 @@ class SnapshotContents:
 
 
 def read_contents(path: Path) -> SnapshotContents:
-    """DamagedError when it is not what etcd writes."""
-    # Only what is looked at comes into memory, and most of a file are values.
+    """Summarize a snapshot; raise DamagedDatabaseError if it is not valid."""
+    # Only the pages that are read are loaded, and most of the file is values.
     with path.open("rb") as file, map_file(file) as data:
         meta = newest_meta(data)
         if meta is None or len(data) < meta.size:
@@ -68,7 +71,8 @@ def _contents(database: Database) -> SnapshotContents:
     compacted = _read_int(meta, b"finishedCompactRev")
     last, keys = _scan_history(database, buckets[b"key"])
     return SnapshotContents(
-        # After a compaction, the last one may be of a deletion that is gone.
+        # After a compaction, the last revision may be a deletion that is no longer
+        # stored.
         revision=max(1, last, compacted, _read_int(meta, b"scheduledCompactRev")),
         compact_revision=compacted,
         keys=keys,
@@ -92,13 +96,13 @@ def _read_int(entries: _Entries, name: bytes) -> int:
 
 
 def _first_version(*candidates: bytes | None) -> str:
-    """The first that is one."""
+    """Return the first candidate that is a valid version, or ""."""
     texts = (text.decode("ascii", "replace") for text in candidates if text)
     return next((text for text in texts if _RELEASE.fullmatch(text)), "")
 
 
 def _member_name(member: bytes) -> str:
-    """Empty for a member that was added and has not started."""
+    """Return a member's name, or "" if it was added but never started."""
     try:
         name = json.loads(member).get("name", "")
     except (ValueError, AttributeError, RecursionError) as error:
@@ -107,7 +111,7 @@ def _member_name(member: bytes) -> str:
 
 
 def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
-    """The last revision of all, and how many keys there are at it."""
+    """Return the last revision and the number of live keys at it."""
     revisions = 0
     for leaf in database.leaves(bucket):
         revisions += leaf.count
@@ -124,7 +128,10 @@ def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
 
 
 def _record_revisions(database: Database, bucket: int, counter: LiveKeyCounter) -> int:
-    """The last revision. They must rise: no page leads back to where one was."""
+    """Record every revision in the counter and return the last one.
+
+    Revisions must increase, which also rules out cycles between pages.
+    """
     data, previous = database.data, b""
     for leaf in database.leaves(bucket):
         for revision, value, end in database.entries(leaf):
@@ -145,7 +152,7 @@ def _record_revisions(database: Database, bucket: int, counter: LiveKeyCounter) 
 
 
 def _read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:
-    """Where a text begins and ends whose size stands before it, in sevens of bits."""
+    """Return the start and end of a field that is prefixed by a varint length."""
     size = 0
     for index, byte in enumerate(data[at : at + 5]):
         size |= (byte & _LOW_SEVEN_BITS) << 7 * index

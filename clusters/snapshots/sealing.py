@@ -1,10 +1,9 @@
-"""Copies that only a passphrase opens, in the format of age.
+"""Passphrase encryption of snapshot copies, in the age format.
 
-A place has one key. It lies there itself, locked by the passphrase, so that all a new
-panel needs is the place and the passphrase; and so does somebody without a panel:
-
-    age -d etcdpanel-key.age > key.txt
-    age -d -i key.txt SNAPSHOT.db.age > snapshot.db
+Each destination has one key, stored there and encrypted with the passphrase. A new
+panel therefore needs only the destination and the passphrase. To decrypt by hand, run
+`age -d etcdpanel-key.age > key.txt` and then `age -d -i key.txt SNAPSHOT.db.age >
+snapshot.db`.
 """
 
 import os
@@ -27,7 +26,7 @@ def new_identity() -> str:
 
 
 def lock_identity(identity: str, passphrase: str) -> bytes:
-    """As it lies at the place. Slow on purpose: whoever guesses needs as long."""
+    """Encrypt the key for storage; deliberately slow, to hinder guessing."""
     return bytes(pyrage.passphrase.encrypt(f"{identity}\n".encode(), passphrase))
 
 
@@ -35,7 +34,7 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
     try:
         return str(pyrage.passphrase.decrypt(locked, passphrase).decode().strip())
     except pyrage.DecryptError as error:
-        # age refuses a key that would take this machine more than about 16 s.
+        # age rejects a key that would take this machine more than about 16 s to unlock.
         if "work parameter" in str(error):
             raise BackendError(
                 say("This machine is too slow or too busy to unlock the copies' key."),
@@ -55,7 +54,7 @@ def unlock_identity(locked: bytes, passphrase: str) -> str:
 
 
 def encrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
-    """The same for whoever has the identity; it keeps no more than a piece."""
+    """Encrypt a stream for the identity, holding one chunk in memory at a time."""
     recipient = x25519.Identity.from_str(identity).to_public()
     return _pipe_through(
         chunks, lambda source, sink: pyrage.encrypt_io(source, sink, [recipient])
@@ -63,7 +62,7 @@ def encrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
 
 
 def decrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
-    """What was sealed; BackendError when it is not whole."""
+    """Decrypt a stream; raise BackendError if it is damaged or has another key."""
     key = x25519.Identity.from_str(identity)
     try:
         yield from _pipe_through(
@@ -82,7 +81,7 @@ def decrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
 def _pipe_through(
     chunks: Iterable[bytes], transform: Callable[[BinaryIO, BinaryIO], None]
 ) -> Generator[bytes]:
-    """`transform` reads and writes files, so it works beside who takes what comes out."""
+    """Run the file-to-file `transform` in a thread and yield its output."""
     errors: list[Exception] = []
     source = _ChunkReader(chunks)
     read_fd, write_fd = os.pipe()
@@ -100,20 +99,20 @@ def _pipe_through(
         while chunk := os.read(read_fd, _CHUNK_SIZE):
             yield chunk
         worker.join()
-        if errors:  # what came so far is not the whole
+        if errors:  # the output is incomplete
             raise errors[0]
     finally:
-        os.close(read_fd)  # whoever still writes there gives up
+        os.close(read_fd)  # makes a blocked writer fail
         worker.join()
 
 
 class _ChunkReader(RawIOBase):
-    """Pieces as a file that is read."""
+    """A readable file object over an iterable of byte chunks."""
 
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks = iter(chunks)
         self._pending = memoryview(b"")
-        self.error: Exception | None = None  # as it was, before others wrap it
+        self.error: Exception | None = None  # the original, unwrapped error
 
     def readable(self) -> bool:
         return True

@@ -1,4 +1,4 @@
-"""Say what a file is that somebody took for a snapshot."""
+"""File type detection and errors for uploads that are not valid snapshots."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ from clusters.snapshots.checksum import TRAILER_BYTES
 from clusters.snapshots.pages import HEAD_BYTES, map_file, newest_meta, read_meta
 
 FIELD = "file"
-# So many bytes tell what it is.
+# The number of leading bytes needed to identify a file.
 SNIFF_BYTES = 512
 MEMBER_DATABASE = "member_database"
 _UNSUPPORTED_SIGNATURES = {
@@ -33,7 +33,7 @@ def upload_error(code: str, text: Text) -> SpecError:
 
 
 def detect_archive_format(head: bytes) -> str:
-    """The compression or archive format of a file that begins so; empty for none."""
+    """Return the compression or archive format indicated by `head`, or ""."""
     if head.startswith(_TAR_MAGIC, _TAR_MAGIC_OFFSET):
         return "tar"
     signatures = (_SUPPORTED_SIGNATURES | _UNSUPPORTED_SIGNATURES).items()
@@ -51,7 +51,7 @@ def unsupported_format_error(archive_format: str | Text) -> SpecError:
 
 
 def diagnose_header(head: bytes) -> SpecError | None:
-    """Why nothing that begins like this is a snapshot; None when it may be one."""
+    """Return an error if `head` rules out a snapshot, otherwise None."""
     if not head:
         return upload_error("file_empty", say("The file is empty."))
     if archive_format := detect_archive_format(head):
@@ -75,7 +75,7 @@ def diagnose_header(head: bytes) -> SpecError | None:
 
 
 def diagnose_bad_checksum(path: Path) -> SpecError:
-    """Why the checksum at the end of a file is not that of what is before it."""
+    """Return an error that explains why a file's checksum trailer is wrong."""
     with path.open("rb") as file, map_file(file) as data:
         meta, size = newest_meta(data), len(data)
     expected_size = meta.size + TRAILER_BYTES if meta else 0

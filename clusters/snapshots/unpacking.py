@@ -1,4 +1,4 @@
-"""Stream the one etcd database out of a compressed file or an archive.
+"""Streaming extraction of the etcd database from a compressed file or archive.
 
 Formats are recognized by content. Names in an archive are never used as paths.
 """
@@ -73,7 +73,7 @@ _TEMPORARY = re.compile(r"(^|/)snap/(db\.tmp[.\d]*|tmp\d+|[0-9a-f]{16}\.snap\.db
 
 
 class _Stream(io.RawIOBase):
-    """Unpacked data that counts what is read. `head` is its beginning."""
+    """A stream of unpacked data that counts bytes read; `head` is its beginning."""
 
     def __init__(self, source: IO[bytes], count: Callable[[int], None]) -> None:
         self._source = source
@@ -119,10 +119,10 @@ class _ZipSource(io.RawIOBase):
 
 
 class Unpacker:
-    """Reads one upload.
+    """Extracts the database from one upload.
 
-    A zip inside another layer is first copied to `scratch`, because its index is at
-    its end. `check_disk` raises when there is no more room for that.
+    A zip inside another layer is first copied to `scratch`, because its index is at its
+    end. `check_disk` raises if there is not enough free space for that.
     """
 
     def __init__(self, scratch: Path, check_disk: Callable[[], None]) -> None:
@@ -135,7 +135,8 @@ class Unpacker:
     def database(self, file: IO[bytes]) -> Iterator[bytes]:
         """Yield the database in chunks.
 
-        SpecError, possibly after the last chunk, unless `file` has exactly one.
+        Raises SpecError, possibly after the last chunk, unless `file` contains exactly
+        one database.
         """
         try:
             yield from self._search(file, "", 0)

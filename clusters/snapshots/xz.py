@@ -1,4 +1,4 @@
-"""Decompress xz with a memory limit, which `lzma.open` does not offer."""
+"""xz decompression with a memory limit, which `lzma.open` does not offer."""
 
 import io
 import lzma
@@ -11,12 +11,12 @@ _INPUT_BYTES = 1 << 16
 
 
 def open_xz(source: IO[bytes]) -> IO[bytes]:
-    """The decompressed data. Reading raises LZMAError or, if truncated, EOFError."""
+    """Return a decompressed stream; reads raise LZMAError, or EOFError if truncated."""
     return io.BufferedReader(_Reader(source))
 
 
 class _Reader(io.RawIOBase):
-    """An xz file is a series of streams, each optionally padded with zeros."""
+    """Reader for an xz file: a series of streams, each optionally zero-padded."""
 
     def __init__(self, source: IO[bytes]) -> None:
         self._source = source
@@ -33,7 +33,7 @@ class _Reader(io.RawIOBase):
         return len(output)
 
     def _next_input(self) -> bytes | None:
-        """Empty while the decoder has output left; None at the end of the file."""
+        """Return more input: b"" while the decoder has output left, None at EOF."""
         if self._decoder.eof:
             return self._start_next_stream()
         if not self._decoder.needs_input:

@@ -1,1 +1,1 @@
-"""The pages: what people see and fill in."""
+"""The web UI: views, forms and template helpers."""

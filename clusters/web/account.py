@@ -1,4 +1,4 @@
-"""One's own account: password, language, theme and API tokens."""
+"""The user's own account page: password, language, theme and API tokens."""
 
 from django.contrib import messages
 from django.contrib.auth.views import PasswordResetConfirmView
@@ -21,14 +21,14 @@ from clusters.web.answers import INVALID, get_actor, handle_panel_errors
 @require_safe
 @handle_panel_errors
 def account(request: HttpRequest) -> HttpResponse:
-    """Everything one can set for oneself."""
+    """Show the user's own settings."""
     return _render_account(request, TokenForm())
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def new_token(request: HttpRequest) -> HttpResponse:
-    """Create an API token. No redirect: the token is in this answer alone."""
+    """Create an API token. No redirect: it exists only in this response."""
     if request.method != "POST":
         return redirect("account")
     form = TokenForm(request.POST)
@@ -50,7 +50,7 @@ def new_token(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
-    """Say what stops working, then revoke the token."""
+    """Show a confirmation page, then revoke the token on POST."""
     actor = get_actor(request)
     if request.method != "POST":
         return render(
@@ -65,7 +65,7 @@ def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
 
 
 class SetPassword(SuccessMessageMixin, PasswordResetConfirmView):
-    """Where the one-time link of a superuser leads."""
+    """The page behind a one-time password link issued by a superuser."""
 
     template_name = "registration/set_password.html"
     success_url = reverse_lazy("login")

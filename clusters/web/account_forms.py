@@ -1,4 +1,4 @@
-"""The forms of accounts: a new API token, a user, a name typed to confirm."""
+"""Forms for API tokens, users and deletion confirmation."""
 
 from typing import Any
 
@@ -19,17 +19,17 @@ _PERIODS = [
 
 
 class ActionForm(forms.Form):
-    """A form whose answers the desk judges."""
+    """A form whose values are validated by an action."""
 
     def add_spec_error(self, error: SpecError) -> None:
-        """Each problem at its field."""
+        """Add each problem to its field, or else as a non-field error."""
         for problem in error.problems:
             field = problem.field if problem.field in self.fields else None
             self.add_error(field, translate(problem.text))
 
 
 class TokenForm(ActionForm):
-    """What a token is for, and when it ends."""
+    """The name and lifetime of a new API token."""
 
     name = forms.CharField(
         label=_("Name"),
@@ -42,7 +42,7 @@ class TokenForm(ActionForm):
 
 
 class UserForm(ActionForm):
-    """A user, by the same name as in the desk's problems."""
+    """A user's settings; field names match those in the action's problems."""
 
     name = forms.CharField(
         label=_("User name"),
@@ -66,6 +66,6 @@ class UserForm(ActionForm):
 
 
 class ConfirmForm(ActionForm):
-    """The name, typed once more."""
+    """Confirmation by typing the name."""
 
     confirm = forms.CharField(required=False, max_length=150)

@@ -1,4 +1,4 @@
-"""How errors that the panel raises on purpose become pages."""
+"""Shared view helpers: error pages, the current actor and partial requests."""
 
 from collections.abc import Callable
 from functools import wraps
@@ -34,7 +34,7 @@ _FORBIDDEN = 403
 
 
 def handle_panel_errors(view: View[Params]) -> View[Params]:
-    """Answer a PanelError with a page that says what, why and what to do."""
+    """Decorate a view to render any PanelError as an error page."""
 
     @wraps(view)
     def wrapper(
@@ -55,7 +55,7 @@ def render_error(request: HttpRequest, error: PanelError) -> HttpResponse:
 
 
 def error_context(error: PanelError) -> dict[str, object]:
-    """An error as templates show it."""
+    """Return the template context for an error."""
     extra = error.extra if isinstance(error, ConflictError) else {}
     return {
         "status": error_status(error),
@@ -71,11 +71,11 @@ def error_status(error: PanelError) -> int:
 
 
 def get_actor(request: HttpRequest, key: str = "") -> Actor:
-    if not isinstance(request.user, User):  # a stranger must not pass for the panel
+    if not isinstance(request.user, User):  # no user would mean the panel itself
         raise PermissionDenied
     return Actor(user=request.user, via=Via.FORM, key=key)
 
 
 def is_partial_request(request: HttpRequest) -> bool:
-    """Whether a page that is already open asks for what changes on it."""
+    """Return whether an open page is requesting only its live-updated part."""
     return request.GET.get("part") == "live"

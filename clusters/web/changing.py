@@ -35,7 +35,7 @@ from clusters.web.option_form import OptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
 
 _MAX_CODES = 9
-# Above every valid value, so that a long one is refused and not cut to a valid one.
+# Longer than any valid value, so that truncation cannot make an input valid.
 _MAX_INPUT = 1000
 
 

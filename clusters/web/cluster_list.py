@@ -1,4 +1,4 @@
-"""The first page: clusters, the worst first, and operations that failed."""
+"""The overview page: clusters, worst first, and failed operations."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ from clusters.web.answers import handle_panel_errors, is_partial_request
 from clusters.web.parameters import choice_param, parse_number, text_param
 from clusters.web.words import LazyText
 
-# The keys of the columns, their titles, and whether a first click begins at the top.
+# Each column's sort key, its title, and whether the first click sorts descending.
 _COLUMNS: tuple[tuple[str, LazyText, bool], ...] = (
     ("name", gettext_lazy("Name"), False),
     ("state", gettext_lazy("State"), False),
@@ -32,7 +32,7 @@ _COLUMNS: tuple[tuple[str, LazyText, bool], ...] = (
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """A head: `sort` is what a click asks for, `order` how it is sorted now."""
+    """A column header: `sort` is what a click requests, `order` the current order."""
 
     title: LazyText
     sort: str
@@ -42,7 +42,7 @@ class Column:
 @require_safe
 @handle_panel_errors
 def cluster_list(request: HttpRequest) -> HttpResponse:
-    """All clusters with cause and next step, counted by state."""
+    """List all clusters with cause and next step, counted by state."""
     search = text_param(request.GET, "q")
     state = choice_param(request.GET, "state", STATES)
     sort = choice_param(request.GET, "sort", [*SORTS, *(f"-{key}" for key in SORTS)])

@@ -1,4 +1,4 @@
-"""The panel's login to a cluster that has authentication on."""
+"""Pages to set and remove the panel's etcd credentials for a cluster."""
 
 from typing import Any
 
@@ -22,8 +22,7 @@ _DEFAULT_USER = "root"
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
-    """The form; what is wrong stands beside its field, and the password is not shown
-    again."""
+    """Show or submit the credentials form. The password is never sent back."""
     authorize(get_actor(request))
     if request.method != "POST":
         return _render_form(request, name)
@@ -57,7 +56,7 @@ def _render_form(
     context: dict[str, Any] = {
         "name": name,
         "login": current,
-        # Not `user`: that is who reads the page.
+        # Not `user`, which is the logged-in user in templates.
         "etcd_user": request.POST.get("user") or current.user or _DEFAULT_USER,
         "accepted": request.POST.getlist("accept"),
         "notes": {p.field: translate(p.text) for p in problems if not p.can_accept},

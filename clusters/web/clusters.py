@@ -31,7 +31,7 @@ from clusters.web.parameters import parse_number, return_url, text_param
 @require_POST
 @handle_panel_errors
 def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
-    """Let the panel repair by itself, or only watch."""
+    """Pause or resume automatic repair."""
     paused = request.POST.get("hands_off") == "on"
     generation = parse_number(request.POST.get("generation", "")) or None
     actions.set_repair_paused(
@@ -47,7 +47,7 @@ def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def replace_after(request: HttpRequest, name: str) -> HttpResponse:
-    """Let the panel replace lost members by itself, after so many minutes."""
+    """Set the minutes after which lost members are replaced automatically."""
     minutes = parse_number(request.POST.get("minutes", "")) or None
     generation = parse_number(request.POST.get("generation", "")) or None
     changes = {"replace_after": minutes}
@@ -66,7 +66,7 @@ def replace_after(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
-    """Let the panel make room in the database by itself, every so many days."""
+    """Set the interval in days at which database space is freed automatically."""
     days = parse_number(request.POST.get("days", "")) or None
     generation = parse_number(request.POST.get("generation", "")) or None
     actions.change_cluster(
@@ -86,7 +86,7 @@ def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def accept_id(request: HttpRequest, name: str) -> HttpResponse:
-    """Take the ID and the data of all members for the cluster's own."""
+    """Accept the cluster ID and data that the members now report."""
     cluster_id = text_param(request.POST, "cluster_id")
     accepted = actions.accept_cluster_id(
         get_actor(request), name, cluster_id=cluster_id
@@ -103,7 +103,7 @@ def accept_id(request: HttpRequest, name: str) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def delete(request: HttpRequest, name: str) -> HttpResponse:
-    """Say exactly what will be gone, and let it be confirmed by typing the name."""
+    """List what will be deleted, and delete it once the name is typed."""
     if request.method != "POST":
         authorize(get_actor(request))
         running = queries.preview_removal(name).running
@@ -146,7 +146,7 @@ def _back_to_tab(request: HttpRequest, name: str) -> HttpResponse:
 
 
 def _reject_recreated(name: str, shown_uuid: str) -> None:
-    """A new cluster of the same name can have the generation that the page showed."""
+    """Reject the form if the cluster was recreated; its generation may be the same."""
     if shown_uuid and shown_uuid != queries.cluster_uuid(name):
         raise ConflictError(
             say(

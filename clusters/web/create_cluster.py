@@ -1,5 +1,4 @@
-"""The form that creates a cluster: its plan as one types, its checks, and what its
-buttons do."""
+"""The create cluster page, with its live plan preview and preflight checks."""
 
 from typing import Any
 from urllib.parse import urlencode
@@ -44,7 +43,7 @@ EVEN_SIZES = tuple(size for size in range(1, MAX_SIZE) if size not in SIZES)
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
-    """Show the form with its plan, or make what it says."""
+    """Show the form with its plan, or handle the button that was pressed."""
     if request.method != "POST":
         return _render_form(request, evaluate_form(initial_form_data(request.GET)))
     match request.POST.get("intent"):
@@ -61,7 +60,7 @@ def create(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
-    """What changes beside the form while it is filled in."""
+    """Render the live preview beside the form."""
     context = {"proposal": evaluate_form(request.POST)}
     return render(request, "clusters/_preview.html", context)
 
@@ -69,7 +68,7 @@ def preview(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def start_check(request: HttpRequest) -> HttpResponse:
-    """Begin to check the hosts of a plan."""
+    """Start the preflight check of a plan's hosts."""
     proposal = evaluate_form(request.POST)
     context = {"check": _start_check(request, proposal), "proposal": proposal}
     return render(request, "clusters/_check.html", context)
@@ -78,14 +77,16 @@ def start_check(request: HttpRequest) -> HttpResponse:
 @require_safe
 @handle_panel_errors
 def check(request: HttpRequest, check_id: UUID) -> HttpResponse:
-    """What the check has found so far."""
+    """Render the check's findings so far."""
     view = queries.check_view(check_id)
     return render(request, "clusters/_check.html", {"check": view})
 
 
 def _check_without_script(request: HttpRequest) -> HttpResponse:
-    """The same without a script: the page is loaded again with the lines so far; when
-    the last ones were there already, a new check begins."""
+    """Reload the page with the findings so far, for browsers without JavaScript.
+
+    A new check starts if there is none or the last one was already shown as done.
+    """
     proposal = evaluate_form(request.POST)
     if proposal.check is None or request.POST.get("checked") == "done":
         proposal.check = _start_check(request, proposal)
@@ -104,7 +105,7 @@ def _start_check(request: HttpRequest, proposal: Proposal) -> CheckView | None:
 
 
 def _handle_create_store(request: HttpRequest) -> HttpResponse:
-    """Create a discovery store, and show the form again while that is done."""
+    """Create a discovery store and show the form again in the meantime."""
     proposal = evaluate_form(request.POST)
     try:
         return _create_store(request, proposal)
@@ -119,7 +120,7 @@ def _handle_create_store(request: HttpRequest) -> HttpResponse:
 
 
 def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect:
-    """A store for the chosen mode; the answers so far come back in the link."""
+    """Create a store for the chosen mode; the redirect carries the form's values."""
     store_request = StoreRequest(
         name=free_store_name(),
         protocol=proposal.meeting.card.protocol,
@@ -131,7 +132,7 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
         operation_id = str(
             actions.create_managed_store(get_actor(request, key), store_request).pk
         )
-    except IdempotencyError:  # pressed twice: the first one is being created
+    except IdempotencyError:  # double click: already being created
         operations = (store.operation for store in proposal.meeting.fitting)
         operation_id = next(filter(None, operations), "")
     values = non_empty_values(request.POST, proposal.form.fields)
@@ -164,13 +165,13 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
 
 
 def _previewed_fingerprint(data: QueryDict, cluster_request: ClusterRequest) -> str:
-    """The plan that was shown for these answers; none when they were changed since."""
+    """Return the shown plan's fingerprint, or "" if the values changed since."""
     same = data.get("answers") == request_digest(cluster_request)
     return text_param(data, "previewed") if same else ""
 
 
 def _reevaluate(data: QueryDict, error: SpecError) -> Proposal:
-    """The problems of now; those of the attempt when they have gone meanwhile."""
+    """Validate again, falling back to the failed attempt's problems if none remain."""
     proposal = evaluate_form(data)
     if not proposal.problem_fields:
         proposal.form.add_problems(error.problems)

@@ -1,4 +1,4 @@
-"""A cluster in forms that run without the panel: to read, to copy, to download."""
+"""Pages to view and download a cluster's exports."""
 
 from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import render
@@ -12,7 +12,7 @@ from clusters.web.answers import handle_panel_errors
 @require_safe
 @handle_panel_errors
 def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
-    """The files of one form, beside the other forms."""
+    """Show the files of one export format, with links to the other formats."""
     context = {
         "cluster": queries.cluster_row(name),
         "export": export_cluster(name, form),
@@ -24,7 +24,7 @@ def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
 @require_safe
 @handle_panel_errors
 def download(request: HttpRequest, name: str, form: str, file: str) -> HttpResponse:  # noqa: ARG001 (every view gets it)
-    """One of the files."""
+    """Download one file of an export."""
     exported = export_cluster(name, form)
     text = dict(exported.files).get(file)
     if text is None:

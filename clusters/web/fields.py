@@ -1,4 +1,4 @@
-"""The field of what a page sends several times under one name."""
+"""Form field for a parameter that is sent several times."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ _MAX_LENGTH = 200
 
 
 class MultipleValueField(forms.Field):
-    """Every value that came under one name; the desk judges them."""
+    """All distinct values sent under one name; the action validates them."""
 
     widget = forms.MultipleHiddenInput
 

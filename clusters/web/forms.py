@@ -1,4 +1,4 @@
-"""Forms: what was typed becomes a request, and the desk's problems its errors."""
+"""Forms to create and delete a cluster."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -18,7 +18,7 @@ from clusters.web.fields import MultipleValueField
 from clusters.web.meeting_fields import PREFIX, discovery_fields, discovery_request
 from clusters.web.option_form import BaseOptionsForm
 
-# What everybody is asked; all else is one click away.
+# The fields that are always visible; the rest are in a collapsed section.
 _BASIC_FIELDS = frozenset({"name", "size", "hosts", "accept"})
 PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
 _INITIAL_VALUES = {
@@ -29,7 +29,7 @@ _INITIAL_VALUES = {
 
 
 class ClusterForm(BaseOptionsForm):
-    """Everything one can say of a new cluster; most of it may stay empty."""
+    """All settings of a new cluster; most are optional."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -48,7 +48,7 @@ class ClusterForm(BaseOptionsForm):
         self.add_aria_attributes()
 
     def to_request(self) -> ClusterRequest:
-        """The request; what could not be read of it is as if it had been left empty."""
+        """Build the request, treating invalid fields as empty."""
         cleaned = defaultdict(str, self.cleaned_data)
         values = with_field_defaults(CLUSTER_FIELDS, cleaned)
         return ClusterRequest(
@@ -67,7 +67,7 @@ class ClusterForm(BaseOptionsForm):
         return {name: value for name, value in given if value not in {None, ""}}
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
-        """Show each problem beside its field; what has no field stands at the top."""
+        """Add each problem to its field, or else as a non-field error."""
         invalid = set(self.errors)
         for problem in problems:
             field = self.field_of(problem)
@@ -75,14 +75,14 @@ class ClusterForm(BaseOptionsForm):
                 self.add_error(field or None, translate(problem.text))
 
     def field_of(self, problem: Problem) -> str:
-        """The field beside which a problem stands; empty: it has none."""
+        """Return the name of the field that shows a problem, or "" if none does."""
         if problem.field == "version" and self.data.get("other_version"):
             return "other_version"
         return problem.field if problem.field in self.fields else ""
 
     @property
     def static_note_fields(self) -> list[forms.BoundField]:
-        """Fields whose notes stand alone, not within a part that is drawn anew."""
+        """Return the fields whose notes are outside the re-rendered fragments."""
         rerendered = {
             "hosts",
             "accept",
@@ -113,12 +113,12 @@ class ClusterForm(BaseOptionsForm):
         return any(self.errors.get(f) or self.data.get(f) for f in fields)
 
     def is_setting(self, name: str) -> bool:
-        """Whether a field is in the part that is closed at first."""
+        """Return whether a field is in the collapsed settings section."""
         return name in self.fields and name not in _BASIC_FIELDS
 
     @property
     def changed_settings(self) -> tuple[str, ...]:
-        """The fields of that part that say something else than they do at first."""
+        """Return the settings that differ from their initial values."""
         return tuple(
             name
             for name in self.fields
@@ -128,7 +128,7 @@ class ClusterForm(BaseOptionsForm):
 
 
 class DeleteForm(forms.Form):
-    """The name, typed once more, of the generation that was shown."""
+    """Deletion confirmation: the typed name and the generation that was shown."""
 
     confirm = forms.CharField(required=False, max_length=100)
     snapshot = forms.BooleanField(required=False, initial=True)

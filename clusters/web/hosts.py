@@ -1,4 +1,4 @@
-"""The page of hosts."""
+"""The host list page."""
 
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
@@ -13,7 +13,7 @@ from clusters.web.answers import get_actor, handle_panel_errors, is_partial_requ
 @require_safe
 @handle_panel_errors
 def host_list(request: HttpRequest) -> HttpResponse:
-    """Where members can run, and what is missing where they can not."""
+    """List the hosts, with the reason for each unusable one."""
     template = "hosts/_live.html" if is_partial_request(request) else "hosts/list.html"
     return render(request, template, {"hosts": queries.host_list()})
 
@@ -21,7 +21,7 @@ def host_list(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def accept_engine(request: HttpRequest, name: str) -> HttpResponse:
-    """Take the Docker engine that is there now for the host's own."""
+    """Accept the Docker engine that is now at the host's address."""
     actions.accept_engine(get_actor(request), name)
     message = _("The Docker engine of {name} is accepted; the panel checks it again.")
     messages.success(request, message.replace("{name}", name))

@@ -1,4 +1,4 @@
-"""The form of an import: a Compose file, and what of it is said otherwise."""
+"""The Compose import form."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -18,7 +18,7 @@ KEEP = TokenChoice.KEEP.value
 
 
 class ImportForm(forms.Form):
-    """What a cluster is made of: the file, and what it leaves open."""
+    """A Compose file, plus the settings that it does not define."""
 
     compose = forms.CharField(
         label=_("Compose file"),
@@ -70,12 +70,12 @@ class ImportForm(forms.Form):
         return tuple(self.cleaned_data.get("accept") or ())
 
     def is_setting(self, name: str) -> bool:
-        """Whether a field is in the part that is closed at first."""
+        """Return whether a field is in the collapsed settings section."""
         return name in {"env_file", "version", "service"}
 
     @property
     def changed_settings(self) -> tuple[str, ...]:
-        """The fields of that part that were filled in."""
+        """Return the settings that were filled in."""
         return tuple(n for n in self.fields if self.is_setting(n) and self.data.get(n))
 
     def read(self, environment: ProvisioningEnvironment) -> ImportView:
@@ -92,7 +92,7 @@ class ImportForm(forms.Form):
         )
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
-        """Show each problem beside its field; all that is in the file stands there."""
+        """Add each problem to its field, defaulting to the Compose file field."""
         for problem in problems:
             message = translate(problem.text)
             field = self.field_of(problem)
@@ -105,7 +105,7 @@ class ImportForm(forms.Form):
 
     @property
     def static_note_fields(self) -> list[forms.BoundField]:
-        """Fields whose notes stand alone, not within a part that is drawn anew."""
+        """Return the fields whose notes are outside the re-rendered fragments."""
         return [
             field for field in self if field.name not in {"accept", "discovery", "host"}
         ]

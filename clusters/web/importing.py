@@ -1,4 +1,4 @@
-"""The form that makes a cluster of a Compose file, with what is understood of it."""
+"""The Compose import page, with a preview of how the file was interpreted."""
 
 from dataclasses import dataclass, replace
 from uuid import uuid4
@@ -32,37 +32,40 @@ from clusters.web.plan_form import BaseProposal, Blocker, plan_differences
 
 @dataclass(kw_only=True, slots=True)
 class ImportProposal(BaseProposal):
-    """The form, what was understood of the file, and what it would make."""
+    """The import form, the result of reading the file, and the plan."""
 
     form: ImportForm
     view: ImportView | None = None
 
     @property
     def env_file(self) -> str:
-        """What stands in the field again: nothing that etcd's services do not need."""
+        """Return the `.env` to show again, with only the variables that etcd needs."""
         return self.view.needed if self.view else ""
 
     @property
     def clears_env_file(self) -> bool:
-        """Without a readable Compose file, no variable is known to be safe to show."""
+        """Return whether the `.env` is cleared because the Compose file is unreadable.
+
+        Without that file, no variable is known to be safe to show.
+        """
         is_read = self.view is not None and self.view.request is not None
         return bool(self.form.data.get("env_file")) and not (is_read or self.env_file)
 
     @property
     def lost_env_file(self) -> bool:
-        """The previous page cleared the variables, and they were not entered again."""
+        """Return whether the variables were cleared and not entered again."""
         return "cleared-env_file" in self.form.data and not self.form.data.get(
             "env_file"
         )
 
     @property
     def max_bytes(self) -> int:
-        """Of a file that may be read; in UTF-16 a letter has two."""
+        """Return the upload size limit; UTF-16 takes two bytes per character."""
         return 2 * MAX_COMPOSE_SIZE
 
     @property
     def has_token(self) -> bool:
-        """Whether there is a discovery token to keep or to renew."""
+        """Return whether there is a discovery token to keep or renew."""
         view = self.view
         has_discovery = view is not None and bool(
             view.discovery_url or view.needs_renewal
@@ -71,7 +74,7 @@ class ImportProposal(BaseProposal):
 
     @property
     def settings(self) -> tuple[str, ...]:
-        """What is chosen in the part of the form that is closed."""
+        """Summarize the collapsed settings section."""
         version = self.form.data.get("version", "")[:40]
         env_file = gettext("with a .env") if self.env_file else gettext("no .env")
         release = f"etcd {version}" if version else gettext("version from the file")
@@ -85,7 +88,7 @@ class ImportProposal(BaseProposal):
 
     @property
     def lacks_setting(self) -> bool:
-        """The file has variables, which need a `.env`, or several clusters."""
+        """Return whether the file needs a `.env` or a choice between clusters."""
         problems = self.view.problems if self.view else ()
         return any(
             p.code in {"compose_variable_missing", SEVERAL_CLUSTERS} for p in problems
@@ -96,7 +99,7 @@ class ImportProposal(BaseProposal):
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
-    """Show the form with what was read of the file, or make it."""
+    """Show the form with the import preview, or create the cluster."""
     if request.method != "POST":
         return _render_form(request, _evaluate(_initial_data()))
     data = _with_upload(request)
@@ -109,7 +112,7 @@ def create(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
-    """What changes beside the form while it is filled in."""
+    """Render the live preview beside the form."""
     context = {"proposal": _evaluate(_with_upload(request))}
     return render(request, "imports/_preview.html", context)
 
@@ -123,7 +126,7 @@ def _initial_data() -> QueryDict:
 
 
 def _with_upload(request: HttpRequest) -> QueryDict:
-    """The answers; a file that came with them takes the place of its text."""
+    """Return the form data, with uploaded files replacing the text fields."""
     data = request.POST.copy()
     for name, field in (("file", "compose"), ("env", "env_file")):
         upload = request.FILES.get(name)
@@ -174,7 +177,7 @@ def _handle_create(request: HttpRequest, data: QueryDict) -> HttpResponse:
 
 
 def _previewed_fingerprint(data: QueryDict, proposal: ImportProposal) -> str:
-    """The plan that was shown for these answers; none when they were changed since."""
+    """Return the shown plan's fingerprint, or "" if the values changed since."""
     same = data.get("answers") == proposal.answers
     return text_param(data, "previewed") if same else ""
 

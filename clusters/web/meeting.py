@@ -1,4 +1,4 @@
-"""What the create form shows of where members meet: modes, stores, their making."""
+"""The discovery section of the create form: modes and stores."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -20,7 +20,7 @@ _WITH_STORE = frozenset({BootstrapMode.DISCOVERY_V2, BootstrapMode.DISCOVERY_V3}
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class DiscoverySection:
-    """`making` is the operation that makes a store which this form asked for."""
+    """The discovery choices; `making` is the operation creating a store for them."""
 
     mode: BootstrapMode
     modes: tuple[ModeCard, ...]
@@ -35,12 +35,12 @@ class DiscoverySection:
 
     @property
     def is_waiting(self) -> bool:
-        """A store is being made, and the plan waits for it."""
+        """Return whether the plan is waiting for a store to be created."""
         return self.making is not None and not self.making.is_over
 
     @property
     def fitting(self) -> tuple[StoreRow, ...]:
-        """The stores that speak the protocol of the chosen mode."""
+        """Return the stores that support the chosen mode's protocol."""
         return tuple(s for s in self.stores if s.protocol == self.card.protocol)
 
     @property
@@ -63,7 +63,7 @@ def build_discovery_section(
 
 
 def _dns_kind(request: ClusterRequest, chosen: Sequence[HostView]) -> str:
-    """Who keeps the zone: as it was said, or as the panel would choose."""
+    """Return who manages the DNS zone: as requested, or the panel's default."""
     if request.discovery.dns or not chosen:
         return request.discovery.dns
     hosts = [HostCandidate(name=h.name, kind=HostKind(h.kind)) for h in chosen]
@@ -78,7 +78,7 @@ def _store_operation(operation_id: str) -> OperationProgress | None:
 
 
 def non_empty_values(data: QueryDict, known: Iterable[str]) -> Mapping[str, list[str]]:
-    """The answers that a link can bring back into the form: all that say something."""
+    """Return the non-empty form values, for a link that restores the form."""
     return {
         name: values
         for name in known

@@ -1,4 +1,4 @@
-"""The fields of the create form that say how members meet."""
+"""The discovery fields of the create form."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -15,18 +15,18 @@ PREFIX = "discovery."
 
 
 def parse_mode(value: str) -> BootstrapMode:
-    """The mode that is chosen; static when it is none that there is."""
+    """Return the bootstrap mode, defaulting to static for an unknown value."""
     known = {mode.value for mode in BootstrapMode}
     return BootstrapMode(value) if value in known else BootstrapMode.STATIC
 
 
 def discovery_request(mode: str, cleaned: Mapping[str, Any]) -> DiscoveryRequest:
-    """What was said for this mode; what was typed for another one does not count."""
+    """Build the request from this mode's fields, ignoring those of other modes."""
     named = FIELDS[parse_mode(mode)]
     given: dict[str, Any] = {name: cleaned[f"{PREFIX}{name}"] for name in named}
     return DiscoveryRequest(**{name: value for name, value in given.items() if value})
 
 
 def discovery_fields() -> dict[str, forms.Field]:
-    """A field for each of them, under the name that the desk's problems use."""
+    """Return the form fields, named as in the action's validation problems."""
     return request_fields(DISCOVERY_FIELDS, PREFIX)

@@ -1,4 +1,4 @@
-"""Operations: the list, and one with its steps and its log as they arrive."""
+"""Pages to list, follow and control operations."""
 
 from typing import Any
 from uuid import UUID
@@ -25,7 +25,7 @@ from clusters.web.timeline import build_timeline
 @require_safe
 @handle_panel_errors
 def operation_list(request: HttpRequest) -> HttpResponse:
-    """Everything that was done or is being done, newest first."""
+    """List all operations, newest first."""
     search, state = (
         text_param(request.GET, "q"),
         choice_param(request.GET, "state", OperationState),
@@ -51,7 +51,7 @@ def operation_list(request: HttpRequest) -> HttpResponse:
 @require_safe
 @handle_panel_errors
 def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """One operation: what, why, what to do, its steps and its whole log."""
+    """Show an operation's result, advice, steps and full log."""
     progress = queries.operation_progress(operation_id)
     context: dict[str, Any] = {
         "operation": progress,
@@ -69,7 +69,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def cancel(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """Ask for an end at the next step border."""
+    """Cancel the operation after its current step."""
     actions.cancel_operation(get_actor(request), operation_id)
     return redirect("operation", operation_id=operation_id)
 
@@ -77,7 +77,7 @@ def cancel(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def pause(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """Ask for a stop before the next member."""
+    """Pause the operation before the next member."""
     actions.pause_operation(get_actor(request), operation_id)
     return redirect("operation", operation_id=operation_id)
 
@@ -85,7 +85,7 @@ def pause(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def resume(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """Let it go on."""
+    """Resume a paused operation."""
     actions.resume_operation(get_actor(request), operation_id)
     return redirect("operation", operation_id=operation_id)
 
@@ -93,7 +93,7 @@ def resume(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def roll_back_member(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """Let the latest member be as it was, and no other."""
+    """Roll back only the most recently changed member."""
     member = text_param(request.POST, "member")
     actions.roll_back_member(get_actor(request), operation_id, member=member)
     return redirect("operation", operation_id=operation_id)
@@ -102,7 +102,7 @@ def roll_back_member(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def retry(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """Ask for the same again, and show the new operation."""
+    """Retry the operation and redirect to the new one."""
     snapshot = request.POST.get("snapshot") != "off"
     retried = actions.retry_operation(
         get_actor(request), operation_id, snapshot=snapshot
@@ -113,7 +113,7 @@ def retry(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def dismiss(request: HttpRequest, operation_id: UUID) -> HttpResponse:
-    """Take one failure off the first page, for everybody."""
+    """Dismiss one failure from the overview page, for all users."""
     actions.dismiss_failure(get_actor(request), operation_id)
     return redirect(return_url(request))
 
@@ -121,7 +121,7 @@ def dismiss(request: HttpRequest, operation_id: UUID) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def dismiss_all(request: HttpRequest) -> HttpResponse:
-    """The same for all that had failed when the page was made."""
+    """Dismiss all failures that existed when the page was rendered."""
     newest = text_param(request.POST, "newest")
     try:
         actions.dismiss_failures(get_actor(request), UUID(newest))
@@ -131,7 +131,7 @@ def dismiss_all(request: HttpRequest) -> HttpResponse:
 
 
 def _read_log(operation_id: UUID, after: int = 0) -> list[EventLine]:
-    """All lines after a number; the desk hands them out in pages."""
+    """Return all log lines after a number, reading them page by page."""
     lines: list[EventLine] = []
     while batch := queries.events_after(operation_id, after):
         lines += batch

@@ -1,4 +1,4 @@
-"""etcd's options as form fields: of a new cluster, and of one that exists."""
+"""Forms for the etcd options of a new or existing cluster."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -16,7 +16,7 @@ from clusters.forms import option_fields, request_fields
 from clusters.queries.texts import translate
 
 PREFIX = "options."
-# Those that most people look for.
+# The options that are shown first.
 COMMON_OPTIONS = (
     "heartbeat_interval",
     "election_timeout",
@@ -27,14 +27,14 @@ COMMON_OPTIONS = (
 
 
 class BaseOptionsForm(forms.Form):
-    """A form with a field for each option; left empty, etcd decides."""
+    """A form with one field per etcd option; an empty field means etcd's default."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields.update(option_fields())
 
     def add_aria_attributes(self) -> None:
-        """Tie each field to what is said of it."""
+        """Link each field to its notes and help text, and turn off autocomplete."""
         for name, field in self.fields.items():
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
             field.widget.attrs.setdefault("autocomplete", "off")
@@ -54,9 +54,9 @@ class BaseOptionsForm(forms.Form):
 
 
 class OptionsForm(BaseOptionsForm):
-    """The options of a cluster that exists, first as they are.
+    """The options of an existing cluster, prefilled with the current values.
 
-    `container` has the settings of its members' containers, if they have any.
+    `container` holds the container settings, if the members run in containers.
     """
 
     def __init__(
@@ -87,7 +87,7 @@ class OptionsForm(BaseOptionsForm):
 
     @property
     def changes(self) -> OptionChanges:
-        """What was typed that is not so yet; the rules of options judge it."""
+        """Return the options that differ from the current ones, not yet validated."""
         if not self.is_asked:
             return {}
         values = {name: self._read(name) for name in OPTIONS}
@@ -95,7 +95,7 @@ class OptionsForm(BaseOptionsForm):
 
     @property
     def container_changes(self) -> ContainerChanges:
-        """The same of the members' containers. Labels that were taken out go."""
+        """Return the changed container settings; deleted labels map to None."""
         if not self.is_asked or not self.is_valid():
             return {}
         cleaned = self.cleaned_data
@@ -124,7 +124,7 @@ class OptionsForm(BaseOptionsForm):
 
 
 def format_field_value(value: Any) -> str:
-    """As the form writes it: a label a line."""
+    """Format a value for a form field, with one label per line."""
     if isinstance(value, Mapping):
         return "\n".join(f"{name}={text}" for name, text in value.items())
     return str(value)
@@ -133,9 +133,9 @@ def format_field_value(value: Any) -> str:
 def _merge_edits(
     submitted: Mapping[str, Any], current: Mapping[str, str]
 ) -> dict[str, str]:
-    """The submitted values, with current ones in fields that the user did not edit.
+    """Return the submitted values, with current ones in fields left unedited.
 
-    Otherwise an open form would revert what somebody else has changed meanwhile.
+    Otherwise an open form would revert what another user has changed meanwhile.
     """
     values = dict(current)
     for name in current.keys() & submitted.keys():

@@ -1,4 +1,4 @@
-"""What comes after the question mark; nonsense is as good as nothing."""
+"""Lenient parsing of request parameters: invalid values count as empty."""
 
 from collections.abc import Iterable
 from uuid import UUID
@@ -15,7 +15,7 @@ def parse_number(value: str) -> int:
 
 
 def text_param(values: QueryDict, name: str, limit: int = 60) -> str:
-    """One line of text; what can not be printed can not be searched for either."""
+    """Return a parameter as one line of text, without unprintable characters."""
     return clean_text(values.get(name, ""), limit)
 
 
@@ -24,7 +24,7 @@ def clean_text(value: str, limit: int) -> str:
 
 
 def operation_cursor(request: HttpRequest) -> str:
-    """The operation after which a page of the list begins, when there is such a one."""
+    """Return the `before` cursor if that operation exists, otherwise ""."""
     value = request.GET.get("before", "")
     try:
         operation_progress(UUID(value))
@@ -34,13 +34,13 @@ def operation_cursor(request: HttpRequest) -> str:
 
 
 def choice_param(values: QueryDict, name: str, known: Iterable[str]) -> str:
-    """One of the words that are known, or none."""
+    """Return the parameter if it is one of `known`, otherwise ""."""
     value = values.get(name, "")
     return value if value in set(known) else ""
 
 
 def return_url(request: HttpRequest, default: str = "/") -> str:
-    """The page of this panel from which a form was sent."""
+    """Return the form's `next` URL if it is on this site, otherwise `default`."""
     page = request.POST.get("next", "")
     is_local = url_has_allowed_host_and_scheme(page, {request.get_host()})
     return page.removesuffix("?") if is_local else default

@@ -1,4 +1,4 @@
-"""The form of a place that keeps copies of snapshots."""
+"""Forms for backup destinations."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -21,7 +21,7 @@ _BUCKET_FIELDS = (
 
 
 class DestinationForm(forms.Form):
-    """Everything one can say of a new place; `kind` decides what counts."""
+    """All settings of a new destination; `kind` decides which ones apply."""
 
     kind = forms.CharField(label=_("Location"), max_length=20, required=False)
     name = forms.CharField(
@@ -56,12 +56,16 @@ class DestinationForm(forms.Form):
 
     @property
     def encrypts(self) -> bool:
-        """A request without the choice encrypts if it has a passphrase."""
+        """Return whether to encrypt; without a choice, whether a passphrase is
+        given.
+        """
         choice = self.data.get("encrypt")
         return choice != "no" if choice else bool(self.data.get("passphrase"))
 
     def clean(self) -> None:
-        """Passphrases are never sent back, so an empty one must not mean "no"."""
+        """Require a passphrase to encrypt: it is never sent back, so empty is not
+        "no".
+        """
         if not self.encrypts:
             self.cleaned_data["passphrase"] = ""
         elif not self.data.get("passphrase"):
@@ -76,7 +80,7 @@ class DestinationForm(forms.Form):
             self.add_error("address", message)
 
     def to_request(self) -> DestinationRequest:
-        """The request; what could not be read is as if it had been left empty."""
+        """Build the request, treating invalid fields as empty."""
         cleaned = defaultdict(str, self.cleaned_data)
         values = {
             name: cleaned[name] or row.default
@@ -89,7 +93,7 @@ class DestinationForm(forms.Form):
         return build_destination_request({**values, "name": cleaned["name"]})
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
-        """Show each problem beside its field."""
+        """Add each problem to its field."""
         invalid = set(self.errors)
         for problem in problems:
             if problem.field not in invalid:
@@ -97,7 +101,7 @@ class DestinationForm(forms.Form):
 
 
 class AccessKeyForm(forms.Form):
-    """Another key for a bucket."""
+    """A new access key for a bucket."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)

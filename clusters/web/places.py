@@ -1,4 +1,4 @@
-"""Places that keep copies of snapshots: the list, a new one, its key and its end."""
+"""Pages to list, add, change and remove backup destinations."""
 
 from http import HTTPStatus
 from uuid import UUID
@@ -29,7 +29,7 @@ from clusters.web.place_forms import FOLDER, AccessKeyForm, DestinationForm
 @require_safe
 @handle_panel_errors
 def destination_list(request: HttpRequest) -> HttpResponse:
-    """Those that cannot be used come first, with the cause."""
+    """List the destinations, unusable ones first with the reason."""
     template = (
         "destinations/_rows.html"
         if is_partial_request(request)
@@ -45,7 +45,7 @@ def destination_list(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def add(request: HttpRequest) -> HttpResponse:
-    """The form of a new one."""
+    """Show or submit the form for a new destination."""
     authorize(get_actor(request))
     if request.method != "POST":
         form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
@@ -71,7 +71,7 @@ def add(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def change_key(request: HttpRequest, name: str) -> HttpResponse:
-    """Another key for a bucket, when the old one ends."""
+    """Replace a bucket's access key."""
     authorize(get_actor(request))
     context = {"place": queries.destination_row(name)}
     if request.method != "POST":
@@ -96,7 +96,7 @@ def change_key(request: HttpRequest, name: str) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def remove(request: HttpRequest, name: str) -> HttpResponse:
-    """Say what stays, and let it be confirmed by typing the name."""
+    """Show what is kept, and remove the destination once its name is typed."""
     authorize(get_actor(request))
     context: dict[str, object] = {"place": queries.destination_row(name)}
     if request.method != "POST":
@@ -118,7 +118,7 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def sync(request: HttpRequest, name: str) -> HttpResponse:
-    """Have a worker go there now."""
+    """Have a worker sync the destination now."""
     actions.check_destination(get_actor(request), name)
     messages.success(request, _("Checking the destination now."))
     return redirect("places")
@@ -127,7 +127,7 @@ def sync(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def fetch(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
-    """Bring a snapshot to the panel's disk."""
+    """Copy a snapshot from a destination to the panel's disk."""
     row = actions.fetch_snapshot(get_actor(request), snapshot_id)
     if request.POST.get("at") == "cluster":
         return redirect("cluster_backups", name=row.cluster_name)

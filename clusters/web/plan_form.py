@@ -1,5 +1,4 @@
-"""What forms with a plan share: what is wrong, what blocks them, what would be made,
-and how a plan differs from the one that was shown before."""
+"""Shared state of forms that preview a plan: problems, blockers and plan diffs."""
 
 import hashlib
 import json
@@ -20,7 +19,7 @@ from clusters.queries import CheckView, HostView, PlanPreview, ProvisioningEnvir
 from clusters.queries.texts import translate
 from clusters.web.timeline import PlanLine, plan_phases
 
-# Of the hidden field that says what a person saw.
+# Limit for the hidden field that holds the plan the user saw.
 _MAX_SHOWN_PLAN_LENGTH = 4000
 
 _COLUMNS: Mapping[str, str | Promise] = {
@@ -43,14 +42,14 @@ class FieldWarning:
 
 @dataclass(frozen=True, slots=True)
 class Blocker:
-    """Something to fix before anything is created; `place` is the ID of its element."""
+    """Something to fix before creating; `place` is the ID of its HTML element."""
 
     place: str
     label: str
 
 
 class PlanForm(Protocol):
-    """A form whose fields bear the names of the desk's problems, or know them."""
+    """A form that can map an action's validation problems to its fields."""
 
     fields: dict[str, forms.Field]
 
@@ -69,10 +68,10 @@ class PlanForm(Protocol):
 
 @dataclass(kw_only=True, slots=True)
 class BaseProposal:
-    """A form and what is shown with it.
+    """A form with its warnings, plan and preflight check.
 
-    `answers` tells the answers that the plan belongs to from those that were changed
-    after it was shown; `check` is the preflight of this very plan.
+    `answers` is a digest of the values that the plan was made for, to detect later
+    edits. `check` is the preflight check of this exact plan.
     """
 
     form: PlanForm
@@ -89,7 +88,7 @@ class BaseProposal:
     def evaluate(
         self, request: ClusterRequest, environment: ProvisioningEnvironment
     ) -> None:
-        """Compare a request with all rules, and draw its plan when they hold."""
+        """Validate the request and, if it is valid, store its plan."""
         found = queries.evaluate_cluster(request, environment)
         self.accepted = request.accept
         self.warnings = _field_warnings(self.form, found.warnings, request.accept)
@@ -108,13 +107,13 @@ class BaseProposal:
 
     @property
     def needs_hosts(self) -> bool:
-        """No host is usable yet, or one is still unchecked: the form asks again."""
+        """Return whether to poll again: no host is usable or one is still unchecked."""
         statuses = [host.usable for host in self.hosts]
         return not any(statuses) or None in statuses
 
     @property
     def problem_fields(self) -> list[tuple[str, str]]:
-        """Every field that needs a person, with its label, from top to bottom."""
+        """Return name and label of each field with an error or unaccepted warning."""
         waiting = {w.field for w in self.warnings if not w.is_accepted}
         return [
             (name, str(field.label or name))
@@ -124,7 +123,7 @@ class BaseProposal:
 
     @property
     def blockers(self) -> tuple[Blocker, ...]:
-        """Everything that keeps the plan from being carried out."""
+        """Return everything that prevents the plan from being carried out."""
         fields = (
             Blocker(f"notes-{name}", label) for name, label in self.problem_fields
         )
@@ -140,23 +139,23 @@ class BaseProposal:
 
     @property
     def waiting(self) -> Blocker | None:
-        """What the plan waits for, when nothing is wrong."""
+        """Return what the plan is waiting for, if anything."""
         return None
 
     @property
     def shows_settings(self) -> bool:
-        """Whether the settings are open: one was filled in, or needs a person."""
+        """Return whether to expand the settings: one was changed or needs attention."""
         needed = any(self.form.is_setting(name) for name, _ in self.problem_fields)
         return bool(self.form.changed_settings) or needed or self.lacks_setting
 
     @property
     def lacks_setting(self) -> bool:
-        """Whether a setting that was left empty would help."""
+        """Return whether filling in an empty setting would solve a problem."""
         return False
 
 
 def request_digest(request: ClusterRequest) -> str:
-    """A short mark of all that was filled in, but for the accepted warnings."""
+    """Return a short hash of the request, excluding its accepted warnings."""
     plain = replace(request, accept=()).as_json()
     canonical = json.dumps(plain, sort_keys=True, default=str)
     return hashlib.sha256(canonical.encode()).hexdigest()[:16]
@@ -179,7 +178,7 @@ def _field_warnings(
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """One value that is no longer what was shown; empty: there was, or is, none."""
+    """A value that differs from the plan shown; an empty side means absent."""
 
     member: str
     what: str
@@ -188,7 +187,7 @@ class Difference:
 
 
 def serialize_plan(plan: PlanPreview) -> str:
-    """A plan's members, for a hidden field: what the person saw."""
+    """Serialize a plan's members for the hidden field that records what was shown."""
     return json.dumps(
         [
             {
@@ -204,7 +203,7 @@ def serialize_plan(plan: PlanPreview) -> str:
 
 
 def plan_differences(shown_plan: str, now: PlanPreview) -> tuple[Difference, ...]:
-    """Compare what came back from the hidden field with what would be made now."""
+    """Compare the plan from the hidden field with the current plan."""
     old = _by_member(_parse_shown_plan(shown_plan))
     new = _by_member(json.loads(serialize_plan(now)))
     return tuple(

@@ -1,4 +1,4 @@
-"""What a person chose for the look of the pages."""
+"""The color theme preference, stored in a cookie."""
 
 from django.contrib.auth.decorators import login_not_required
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
@@ -18,7 +18,7 @@ def get_theme(request: HttpRequest) -> str:
 @login_not_required
 @require_POST
 def theme(request: HttpRequest) -> HttpResponse:
-    """Remember light, dark, or as the system has it, in this browser."""
+    """Store the light, dark or system theme in this browser."""
     choice = request.POST.get("theme", "")
     next_url = request.POST.get("next", "/")
     if not url_has_allowed_host_and_scheme(next_url, {request.get_host()}):

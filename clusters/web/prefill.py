@@ -1,4 +1,4 @@
-"""The answers of a create that did not succeed, back in the form they came from."""
+"""Refill the create form from a failed operation, and link to other remedies."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -29,7 +29,7 @@ _MULTI_VALUE_FIELDS = ("hosts", "accept")
 
 
 def form_data_from_operation(operation_id: str) -> QueryDict:
-    """What was asked; nothing when there is no such create."""
+    """Return the form data of a create operation; empty if there is none."""
     data = QueryDict(mutable=True)
     try:
         creates = Operation.objects.filter(
@@ -57,7 +57,7 @@ def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
 
 
 def _field_value(kind: FieldKind, value: Any) -> Any:
-    """As its field takes it."""
+    """Format a request value for its form field."""
     match kind:
         case FieldKind.ALIASES:
             pairs = (
@@ -85,14 +85,14 @@ def _joined(value: Any) -> Any:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Link:
-    """A way out: what it leads to, and where that is."""
+    """A link to a remedy: its label and URL."""
 
     words: LazyText
     address: str
 
 
 def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
-    """What can be done about a failed operation, other than a retry."""
+    """Return links to the remedies for a failed operation, other than a retry."""
     if operation.code == WRITES_BLOCKED and operation.cluster_exists:
         return tuple(_space_links(operation.cluster))
     if operation.code == CANNOT_RAISE and operation.can_retry:
@@ -104,7 +104,7 @@ def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
 
 
 def _space_links(name: str) -> Iterator[Link]:
-    """While the database is still full."""
+    """Yield links to free space or raise the quota while the database is full."""
     action = cluster_page(name).next_act
     if action is None or action.offer not in {
         ActionKind.FREE_SPACE,
@@ -137,7 +137,7 @@ def _store_form_values(request: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _store_links(operation: OperationProgress) -> Iterator[Link]:
-    """By the remedy of the failure, or by what it was about."""
+    """Yield a link to create or open a store, by the failure's remedy or code."""
     remedy = operation.remedy
     if remedy == Remedy.MAKE_STORE or operation.code.startswith("service_"):
         yield Link(words=_("Create a discovery store"), address=reverse("store_new"))

@@ -1,4 +1,4 @@
-"""A filled-in create form, judged: what is wrong, and what would be created."""
+"""Evaluate the create form: its problems and the plan that it would produce."""
 
 from dataclasses import dataclass
 from uuid import UUID
@@ -33,23 +33,23 @@ class Proposal(BaseProposal):
 
     @property
     def is_store_missing(self) -> bool:
-        """A store of the mode's protocol is needed, there is none, none is made."""
+        """Return whether the mode needs a store and none exists or is being created."""
         return "store_missing" in self.problems and not self.meeting.is_waiting
 
     @property
     def size(self) -> int:
-        """The size that is chosen; 0 when none is."""
+        """Return the chosen size, or 0 if there is none."""
         return parse_number(self.form.data.get("size", ""))
 
     @property
     def lost_version(self) -> str:
-        """A version that was chosen and that is not offered for what is chosen now."""
+        """Return the chosen version if the other choices now rule it out."""
         known = {"", *(choice.version for choice in self.versions.fitting)}
         return self._lost("version", known)
 
     @property
     def lost_store(self) -> str:
-        """A store that was chosen and that does not fit the mode chosen now."""
+        """Return the chosen store if it no longer fits the chosen mode."""
         return self._lost("discovery.store", {"", *self.meeting.store_names})
 
     def _lost(self, field: str, known: set[str]) -> str:
@@ -58,7 +58,7 @@ class Proposal(BaseProposal):
 
     @property
     def settings(self) -> tuple[str, ...]:
-        """What is chosen in the part of the form that is closed."""
+        """Summarize the collapsed settings section."""
         version = self.plan.version if self.plan else self.versions.default
         return summarize_cluster_settings(self.form, version)
 
@@ -70,12 +70,12 @@ class Proposal(BaseProposal):
 
 
 def initial_form_data(params: QueryDict) -> QueryDict:
-    """What the form says before anybody touched it: a name, three members, a host.
+    """Return the form's initial values: a free name, three members and a host.
 
-    A link may bring answers with it.
+    Query parameters override them.
     """
     data = form_data_from_operation(params.get("from", ""))
-    # A form that is shown again has no entry for a field that the user has cleared.
+    # A resumed form has no entry for a field that the user has cleared.
     is_resumed = bool(data) or "making" in params
     if not is_resumed and not any(name in params for name in PRESELECTED):
         data.update(PRESELECTED)
@@ -91,7 +91,7 @@ def initial_form_data(params: QueryDict) -> QueryDict:
 
 
 def evaluate_form(data: QueryDict) -> Proposal:
-    """Ask the desk what it would make of the answers."""
+    """Validate the form data and preview its plan."""
     environment = queries.load_environment()
     chosen = tuple(data.getlist("hosts"))
     form = ClusterForm(data)
@@ -111,7 +111,7 @@ def evaluate_form(data: QueryDict) -> Proposal:
 
 
 def _find_check(plan: PlanPreview | None, check_id: str) -> CheckView | None:
-    """The check that came with the answers, when it was made for this plan."""
+    """Return the submitted check if it was made for this plan."""
     if plan is None or not check_id:
         return None
     try:

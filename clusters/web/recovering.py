@@ -1,4 +1,4 @@
-"""The page for a cluster without a majority, and what came of its recovery."""
+"""The page to recover a cluster that has lost its quorum, and its report."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ from clusters.web.restoring import choices_context, form_error_context, raises_r
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def recover(request: HttpRequest, name: str) -> HttpResponse:
-    """What is left, what comes of it, and one button; afterwards, what came of it."""
+    """Preview and start a recovery; afterwards, show its report."""
     authorize(get_actor(request))
     if request.method == "POST":
         return _handle_submit(request, name)
@@ -56,7 +56,7 @@ def _render_form(
     notes: dict[str, str] | None = None,
     **extra: Any,
 ) -> HttpResponse:
-    """Hosts that do not do stand at their choice; all else is in place of the form."""
+    """Render the page; host errors appear at their field, others replace the form."""
     errors = [problem for problem in found.problems if not problem.can_accept]
     hosts = [p for p in errors if p.field == "hosts" and found.places]
     host_notes = {problem.field: translate(problem.text) for problem in hosts}

@@ -1,4 +1,4 @@
-"""The way on from a restore that was rejected because it cannot raise the revision."""
+"""The link to retry a restore that could not raise the revision."""
 
 from django.urls import reverse
 
@@ -8,7 +8,7 @@ from clusters.queries import OperationProgress
 
 
 def keep_revision_url(operation: OperationProgress) -> str:
-    """The operation's confirmation page, with "Raise the revision" cleared."""
+    """Return the confirmation page's URL, with "Raise the revision" cleared."""
     request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
     if operation.kind == OperationKind.RECOVER:
         page = reverse("cluster_recover", args=[operation.cluster])

@@ -1,4 +1,4 @@
-"""Try a snapshot, restore it, and return to what was there before."""
+"""Pages to verify a snapshot, restore it and undo a restore."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -38,7 +38,7 @@ def verify(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
-    """Two ways, each with its own form: beside the old cluster, or in its place."""
+    """Show or submit the two restore forms: as a new cluster, or in place."""
     authorize(get_actor(request))
     if request.method != "POST":
         return _render_form(request, snapshot_id)
@@ -62,7 +62,7 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def undo(request: HttpRequest, name: str) -> HttpResponse:
-    """Say what is returned to, and let it be confirmed."""
+    """Show the pre-restore data and return to it after confirmation."""
     authorize(get_actor(request))
     context: dict[str, Any] = {}
     status = 200
@@ -120,7 +120,7 @@ def _in_place_problems(snapshot: queries.SnapshotRow) -> tuple[Problem, ...]:
 
 
 def raises_revision(request: HttpRequest) -> bool:
-    """True unless a form had the checkbox and it was cleared, or a link says so."""
+    """Return True unless the checkbox was cleared or the URL has `keep_revision`."""
     if request.method != "POST":
         return "keep_revision" not in request.GET
     return "revision_shown" not in request.POST or "raise_revision" in request.POST
@@ -142,7 +142,7 @@ def choices_context(
 def form_error_context(
     error: SpecError | ConflictError, *fields: str
 ) -> dict[str, Any]:
-    """What is wrong with a field stands beside it; all else above the forms."""
+    """Return context that shows errors at `fields` and all others above the forms."""
     if isinstance(error, ConflictError):
         return {"conflict": error_context(error)}
     notes = {problem.field: translate(problem.text) for problem in error.problems}

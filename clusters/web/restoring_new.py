@@ -40,7 +40,9 @@ class RestoreForm(BaseOptionsForm):
         self.add_aria_attributes()
 
     def settings(self) -> RestoreSettings:
-        """An emptied option is removed; one that was not sent is inherited."""
+        """Return the settings. An emptied option is removed, an absent one
+        inherited.
+        """
         values = self.cleaned_data
         submitted = {n: values[PREFIX + n] for n in OPTIONS if PREFIX + n in self.data}
         options = {
@@ -54,7 +56,7 @@ class RestoreForm(BaseOptionsForm):
 
 
 def handled_fields(request: HttpRequest) -> tuple[str, ...]:
-    """The fields whose problems this form shows itself, if it was the one sent."""
+    """Return the fields whose errors this form shows, if it was the one submitted."""
     return (*_FIELDS, *(PREFIX + n for n in OPTIONS)) if _was_sent(request) else ()
 
 
@@ -77,7 +79,7 @@ def form_context(
     snapshot: queries.SnapshotRow,
     error: SpecError | ConflictError | None,
 ) -> dict[str, Any]:
-    """The form with the snapshot's defaults, or as it was sent with its problems."""
+    """Return the form with the snapshot's defaults, or as submitted with errors."""
     default = default_request(snapshot.id)
     quota = raised_quota(default.options, snapshot.size)
     options = {**default.options, **({QUOTA: quota} if quota else {})}
@@ -108,7 +110,7 @@ def _was_sent(request: HttpRequest) -> bool:
 
 
 def _new_name(snapshot: queries.SnapshotRow) -> str:
-    """An uploaded one may have that of its cluster, which is not here."""
+    """Suggest a free name; an uploaded snapshot keeps its cluster's if available."""
     name = snapshot.cluster
     if snapshot.uploaded and not queries.is_taken(name):
         return name

@@ -1,4 +1,4 @@
-"""What templates know of the user's role."""
+"""Context processor for the user's role."""
 
 from django.http import HttpRequest
 from django.utils.functional import SimpleLazyObject
@@ -7,9 +7,9 @@ from clusters.models.roles import is_viewer
 
 
 def role(request: HttpRequest) -> dict[str, object]:
-    """`is_viewer` is true for a user who may look and change nothing.
+    """Add `only_looks`, which is true for a viewer.
 
-    The database is asked when a template asks, so other pages pay nothing.
+    The value is lazy, so pages that do not use it make no query.
     """
     user = getattr(request, "user", None)
     restricted = SimpleLazyObject(lambda: user is not None and is_viewer(user))

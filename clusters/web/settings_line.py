@@ -1,4 +1,4 @@
-"""The settings in the closed part of a form, in a few words each."""
+"""One-line summaries of a form's collapsed settings section."""
 
 from collections.abc import Iterable, Mapping
 
@@ -19,12 +19,12 @@ _MODES: Mapping[str, LazyText] = {
     BootstrapMode.DISCOVERY_V3: _("v3 discovery store"),
     BootstrapMode.DNS_SRV: _("DNS discovery"),
 }
-# These have words of their own.
+# These are named in the summary rather than counted.
 _NAMED_FIELDS = frozenset({"version", "other_version", "client_ports", "client_port"})
 
 
 def summarize_cluster_settings(form: ClusterForm, version: str) -> tuple[str, ...]:
-    """`version` is the one that would be created."""
+    """Summarize a cluster's settings; `version` is the one that would be used."""
     mode = parse_mode(form.data.get("bootstrap", ""))
     others = (n for n in form.changed_settings if not n.startswith("discovery."))
     parts = _summary_parts(
@@ -45,7 +45,7 @@ def _compaction(form: ClusterForm) -> str:
 
 
 def summarize_store_settings(form: StoreForm, version: str) -> tuple[str, ...]:
-    """The same for a discovery store that the panel runs."""
+    """Summarize the settings of a managed discovery store."""
     return _summary_parts(
         form.data.get("version") or version,
         "",

@@ -1,4 +1,4 @@
-"""When the panel takes snapshots of a cluster, and which it keeps."""
+"""The page for a cluster's snapshot schedule and retention."""
 
 import hashlib
 from typing import Any
@@ -24,7 +24,7 @@ _RETENTION_FIELDS = ("hourly", "daily", "weekly")
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def schedule(request: HttpRequest, name: str) -> HttpResponse:
-    """The form; what a new rule would delete is shown before it does."""
+    """Show or save the schedule, first listing any snapshots it would delete."""
     authorize(get_actor(request))
     if request.method != "POST":
         found = queries.snapshot_schedule(name)
@@ -32,7 +32,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
         return _render_form(request, name, first)
     changes = _changes(request)
     found = queries.preview_schedule(name, changes)
-    # Who changed the form once more has not seen what would go now.
+    # If the form was edited again, the user has not seen what would now be deleted.
     is_confirmed = request.POST.get("seen") == _deletion_digest(found)
     accept = ("snapshots_go",) if is_confirmed else ()
     try:
@@ -45,7 +45,7 @@ def schedule(request: HttpRequest, name: str) -> HttpResponse:
 
 
 def _changes(request: HttpRequest) -> dict[str, int | None]:
-    """An empty choice of hours is "never". What is unreadable is out of range."""
+    """Parse the form. Empty hours mean never; invalid numbers become out of range."""
     hours = request.POST.get("hours", "")
     changes: dict[str, int | None] = {"hours": None}
     if (count := parse_duration(hours or "0", HOUR)) != 0:
@@ -57,7 +57,7 @@ def _changes(request: HttpRequest) -> dict[str, int | None]:
 
 
 def _deletion_digest(found: queries.ScheduleView) -> str:
-    """Stands for the snapshots that would be deleted."""
+    """Return a hash of the snapshots that would be deleted."""
     ids = ",".join(row.id for row in found.going)
     return hashlib.sha256(ids.encode()).hexdigest()[:16] if ids else ""
 

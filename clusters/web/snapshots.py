@@ -1,4 +1,4 @@
-"""Snapshots: those of one cluster, all of them, and what becomes of each."""
+"""Pages to list, take, pin and delete snapshots."""
 
 from typing import Any
 from uuid import UUID
@@ -43,7 +43,7 @@ def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
 @require_safe
 @handle_panel_errors
 def snapshot_list(request: HttpRequest) -> HttpResponse:
-    """All of them, also of deleted clusters, newest first."""
+    """List all snapshots, including those of deleted clusters, newest first."""
     name, before = text_param(request.GET, "cluster"), _cursor(request)
     rows, more = queries.snapshot_list(cluster=name, before=before)
     context = {
@@ -70,7 +70,7 @@ def take(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def pin(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
-    """Keep it whatever the rule of its cluster says, or no longer."""
+    """Pin or unpin a snapshot; retention never deletes a pinned one."""
     pinned = request.POST.get("pinned") == "on"
     row = actions.pin_snapshot(get_actor(request), snapshot_id, pinned=pinned)
     if request.POST.get("at") == "cluster":
@@ -81,7 +81,7 @@ def pin(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
-    """Show what will be gone, and let it be confirmed."""
+    """Show a confirmation page, then delete the snapshot on POST."""
     if request.method == "POST":
         accept = request.POST.getlist("accept")
         row = actions.delete_snapshot(get_actor(request), snapshot_id, accept=accept)
@@ -97,7 +97,7 @@ def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 
 
 def _cursor(request: HttpRequest) -> str:
-    """The snapshot after which a page begins, when there is such a one."""
+    """Return the `before` cursor if that snapshot exists, otherwise ""."""
     try:
         return queries.snapshot_row(UUID(request.GET.get("before", ""))).id
     except (ValueError, NotFoundError):

@@ -1,4 +1,4 @@
-"""How the database of a cluster grew, as lines that a template draws."""
+"""SVG chart data for the growth of a cluster's database."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -12,10 +12,10 @@ from clusters.core.space import DAY, MONTH, Resolution
 from clusters.queries import DatabaseSpace, SizeSample
 
 WIDTH, HEIGHT = 300, 80
-# A little room above the highest point; the quota is the top once that is near.
+# Headroom above the highest point; near the quota, the quota is the top instead.
 _HEADROOM = 1.15
 _QUOTA_THRESHOLD = 0.4
-# Where this many samples are missing, nobody looked: the line stops there.
+# The line breaks where this many samples are missing.
 _GAP = 3
 
 
@@ -38,14 +38,14 @@ class Chart:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class UsageBar:
-    """How much of the quota the database takes, as widths."""
+    """The share of the quota that the database takes, as CSS widths."""
 
     size: str
     in_use: str
 
 
 def build_usage_bar(space: DatabaseSpace) -> UsageBar | None:
-    """None where there is no limit, or nothing is known now."""
+    """Return the bar, or None if there is no quota or the size is unknown."""
     if not space.quota or space.size is None or space.in_use is None:
         return None
     size, in_use = (
@@ -55,7 +55,7 @@ def build_usage_bar(space: DatabaseSpace) -> UsageBar | None:
 
 
 def build_charts(space: DatabaseSpace) -> tuple[Chart, ...]:
-    """Of a day and of a month, as soon as there is something to compare."""
+    """Return the day and month charts, each once it has two samples."""
     now = timezone.now()
     periods = (
         (_("Last 24 hours"), _("24 h ago"), DAY, space.day),
@@ -73,7 +73,7 @@ def build_charts(space: DatabaseSpace) -> tuple[Chart, ...]:
 def _with_current(
     now: datetime, space: DatabaseSpace, samples: Sequence[SizeSample]
 ) -> Sequence[SizeSample]:
-    """With what is true now: space that was just freed shows at once."""
+    """Append the current size, so that freed space shows at once."""
     if space.size is None or space.in_use is None:
         return samples
     return (*samples, SizeSample(now, space.size, space.in_use))
@@ -117,7 +117,7 @@ def _chart(
 def _split_at_gaps(
     samples: Sequence[SizeSample], gap: timedelta
 ) -> Iterator[Sequence[SizeSample]]:
-    """Samples that follow one another."""
+    """Yield runs of consecutive samples."""
     begins = 0
     for number in range(1, len(samples)):
         if samples[number].at - samples[number - 1].at > gap:

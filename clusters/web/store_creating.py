@@ -1,4 +1,4 @@
-"""The form of a new discovery store, with the plan of one that the panel runs."""
+"""The page to create a discovery store, with a plan preview for managed ones."""
 
 from dataclasses import dataclass
 from uuid import uuid4
@@ -37,7 +37,7 @@ class StoreProposal(BaseProposal):
 
     @property
     def settings(self) -> tuple[str, ...]:
-        """What is chosen in the part of the form that is closed."""
+        """Summarize the collapsed settings section."""
         version = self.plan.version if self.plan else self.versions.default
         return summarize_store_settings(self.form, version)
 
@@ -45,7 +45,7 @@ class StoreProposal(BaseProposal):
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
-    """Show the form with its plan, or make the store that it says."""
+    """Show the form with its plan, or create the store."""
     if request.method != "POST":
         return _render_form(request, _evaluate(_initial_data(request.GET)))
     if request.POST.get("intent") == "plan":
@@ -56,7 +56,7 @@ def create(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
-    """What changes beside the form while it is filled in."""
+    """Render the live preview beside the form."""
     return render(
         request, "stores/_preview.html", {"proposal": _evaluate(request.POST)}
     )
@@ -122,7 +122,7 @@ def _handle_create(request: HttpRequest) -> HttpResponse:
 
 
 def _reevaluate(data: QueryDict, error: SpecError) -> StoreProposal:
-    """The problems of now; those of the attempt when they have gone meanwhile."""
+    """Validate again, falling back to the failed attempt's problems if none remain."""
     proposal = _evaluate(data)
     if not proposal.problem_fields:
         proposal.form.add_problems(error.problems)

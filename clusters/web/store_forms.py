@@ -1,4 +1,4 @@
-"""The form of a discovery store: one that the panel runs, or one that is there."""
+"""Forms to create and delete a managed or external discovery store."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -24,8 +24,7 @@ from clusters.web.fields import MultipleValueField
 
 MANAGED, EXTERNAL = "managed", "external"
 
-# A store that the panel runs is a cluster of one member; its problems come by the
-# names that clusters have.
+# A managed store is a single-member cluster, so its problems use cluster field names.
 _FIELD_ALIASES = {
     "hosts": "host",
     "client_ports": "client_port",
@@ -33,14 +32,14 @@ _FIELD_ALIASES = {
     "member_names": "name",
     "key": "client_key",
 }
-# Of a store that the panel runs: one click away.
+# The collapsed settings of a managed store.
 _SETTINGS = tuple(
     name for name in MANAGED_STORE_FIELDS if name not in {"host", "accept"}
 )
 
 
 class StoreForm(forms.Form):
-    """Everything one can say of a new store; `kind` decides what counts."""
+    """All settings of a new store; `kind` decides which ones apply."""
 
     kind = forms.CharField(label=_("Run by"), max_length=20, required=False)
 
@@ -48,7 +47,7 @@ class StoreForm(forms.Form):
         super().__init__(*args, **kwargs)
         self.fields.update(request_fields(STORE_FIELDS | ACCESS_FIELDS))
         self.fields["accept"] = MultipleValueField(required=False)
-        # A page that is sent with `key` has asked once: see idempotency.
+        # Renamed because `key` is the page's idempotency key.
         self.fields["client_key"] = self.fields.pop("key")
         for name, field in self.fields.items():
             field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
@@ -59,7 +58,7 @@ class StoreForm(forms.Form):
         return self.data.get("kind") == EXTERNAL
 
     def to_request(self) -> StoreRequest:
-        """The request; what could not be read is as if it had been left empty."""
+        """Build the request, treating invalid fields as empty."""
         cleaned = defaultdict(str, self.cleaned_data)
         if self.is_external:
             return _external_request(cleaned)
@@ -69,7 +68,7 @@ class StoreForm(forms.Form):
         )
 
     def add_problems(self, problems: Iterable[Problem]) -> None:
-        """Show each problem beside its field; what has no field stands at the top."""
+        """Add each problem to its field, or else as a non-field error."""
         invalid = set(self.errors)
         for problem in problems:
             field = self.field_of(problem)
@@ -82,18 +81,18 @@ class StoreForm(forms.Form):
 
     @property
     def static_note_fields(self) -> list[forms.BoundField]:
-        """Fields whose notes stand alone, not within a part that is drawn anew."""
+        """Return the fields whose notes are outside the re-rendered fragments."""
         rerendered = {"accept", "host"}
         return [field for field in self if field.name not in rerendered]
 
     @property
     def changed_settings(self) -> tuple[str, ...]:
-        """What was filled in of the settings that are closed at first."""
+        """Return the collapsed settings that were filled in."""
         given = (name for name in _SETTINGS if self.data.get(name))
         return tuple(name for name in given if self.data[name] != LOOPBACK)
 
     def is_setting(self, name: str) -> bool:
-        """Whether a field is among those settings."""
+        """Return whether a field is in the collapsed settings section."""
         return name in _SETTINGS
 
     @property
@@ -116,6 +115,6 @@ def _external_request(cleaned: Mapping[str, Any]) -> StoreRequest:
 
 
 class RemoveStoreForm(forms.Form):
-    """The name, typed once more."""
+    """Deletion confirmation by typing the name."""
 
     confirm = forms.CharField(required=False, max_length=100)

@@ -1,4 +1,4 @@
-"""Discovery stores: the list, one with its tokens, and its end."""
+"""Pages to list, show, change and delete discovery stores."""
 
 from typing import Any
 
@@ -34,7 +34,7 @@ _TOKEN_SIZE = 3
 @require_safe
 @handle_panel_errors
 def store_list(request: HttpRequest) -> HttpResponse:
-    """Where members can meet; those that can not be used come first, with the cause."""
+    """List the stores, unusable ones first with the reason."""
     template = (
         "stores/_rows.html" if is_partial_request(request) else "stores/list.html"
     )
@@ -45,7 +45,7 @@ def store_list(request: HttpRequest) -> HttpResponse:
 @require_safe
 @handle_panel_errors
 def store(request: HttpRequest, name: str) -> HttpResponse:
-    """One store: state, addresses, tokens and who registered."""
+    """Show a store's state, addresses, tokens and registrations."""
     if is_partial_request(request):
         return render(request, "stores/_live.html", _store_context(request, name))
     return render(request, "stores/detail.html", _store_context(request, name))
@@ -54,7 +54,7 @@ def store(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def check_store(request: HttpRequest, name: str) -> HttpResponse:
-    """Have a worker look at it now."""
+    """Have a worker check the store now."""
     actions.check_store(get_actor(request), name)
     messages.success(request, _("Checking the store now."))
     return redirect("store", name=name)
@@ -63,7 +63,7 @@ def check_store(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def set_anonymous(request: HttpRequest, name: str) -> HttpResponse:
-    """Let anybody ask for tokens, or only those who log in."""
+    """Allow or forbid anonymous requests for tokens."""
     is_open = request.POST.get("anonymous") == "on"
     actions.change_store(get_actor(request), name, anonymous=is_open)
     message = _("Getting a token from {name} now requires a login.")
@@ -76,7 +76,7 @@ def set_anonymous(request: HttpRequest, name: str) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def new_token(request: HttpRequest, name: str) -> HttpResponse:
-    """Get a fresh token, and show it."""
+    """Create a token and show it."""
     actor, size = get_actor(request), parse_number(request.POST.get("size", ""))
     authorize(actor)
     try:
@@ -94,7 +94,7 @@ def new_token(request: HttpRequest, name: str) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def delete(request: HttpRequest, name: str) -> HttpResponse:
-    """Say exactly what will be gone, and let it be confirmed by typing the name."""
+    """List what will be deleted, and delete it once the name is typed."""
     form = RemoveStoreForm(request.POST if request.method == "POST" else None)
     if request.method != "POST":
         authorize(get_actor(request))

@@ -1,4 +1,4 @@
-"""What templates use beside Django's own: signs, looks, ages and durations."""
+"""Template tags and filters: icons, state badges, labels, ages and durations."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -41,7 +41,7 @@ _NAV_SECTIONS = {
 
 @register.simple_tag
 def icon(name: str) -> SafeString:
-    """A sign from the sprite; the word beside it says what it means."""
+    """Render a decorative icon from the sprite; adjacent text gives its meaning."""
     sprite = static("clusters/icons.svg")
     return format_html(
         '<svg class="icon icon-{}" aria-hidden="true"><use href="{}#{}"></use></svg>',
@@ -53,7 +53,10 @@ def icon(name: str) -> SafeString:
 
 @register.simple_tag
 def badge(kind: str, state: str, size: str = "") -> SafeString:
-    """A state as sign and word: `kind` is cluster, member, operation, step or check."""
+    """Render a state as icon and label.
+
+    `kind` names a table in `labels`, such as cluster, member, operation, step or check.
+    """
     style = words.get_style(getattr(words, kind.upper()), state)
     return format_html(
         '<span class="badge tone-{} {}">{}{}</span>',
@@ -71,7 +74,7 @@ def tone(kind: str, state: str) -> str:
 
 @register.simple_tag
 def sign(kind: str, state: str) -> SafeString:
-    """The sign alone, with its word for those who do not see it."""
+    """Render only the state's icon, with its label for screen readers."""
     style = words.get_style(getattr(words, kind.upper()), state)
     return format_html(
         '{}<span class="unseen">{}</span>', icon(style.icon), state_prefix(style.word)
@@ -79,7 +82,7 @@ def sign(kind: str, state: str) -> SafeString:
 
 
 def state_prefix(word: words.LazyText) -> str:
-    """A state's word before what is in that state, with the language's own colon."""
+    """Return a state's label followed by the language's own colon."""
     return gettext("%(state)s: ") % {"state": word}
 
 
@@ -95,7 +98,7 @@ def operation_title(kind: str, name: str) -> str:
 
 @register.filter
 def what_cancels(kind: str) -> str:
-    """What becomes of an operation of this kind that is cancelled."""
+    """Describe the effect of cancelling an operation of this kind."""
     rules = OPERATIONS[kind]
     if rules.rolls_back:
         return gettext(
@@ -114,7 +117,7 @@ def what_cancels(kind: str) -> str:
 
 @register.filter
 def is_nobody(actor: str) -> bool:
-    """Whether a request came without a user; its name is then the door, in brackets."""
+    """Return whether a request had no user, so that its actor is "(interface)"."""
     return actor.startswith(("(", "\N{FULLWIDTH LEFT PARENTHESIS}"))
 
 
@@ -133,8 +136,10 @@ def plan_steps(steps: Iterable[PlannedStep]) -> dict[str, list[PlanRow]]:
 
 @register.filter
 def breakable(address: str) -> SafeString:
-    """An address that may go on in the next line after a slash or a name's dot, and
-    nowhere else: an IP address and a port stay whole."""
+    """Allow line breaks in an address after a slash or a dot in a name.
+
+    An IP address and its port are never split.
+    """
     parts = re.split(r"(?<=/)(?!/)|(?<=\.)(?=[^\d.])", address)
     return format_html_join(
         SafeString("<wbr>"), "{}", ((part,) for part in parts if part)
@@ -184,7 +189,7 @@ def role_title(role: str) -> str:
 
 @register.filter
 def accepting(code: str) -> str:
-    """What one accepts with the code of a warning."""
+    """Return the checkbox label for accepting a warning code."""
     return str(words.WARNINGS.get(code, code))
 
 
@@ -195,7 +200,7 @@ def mark(code: str) -> str:
 
 @register.simple_tag
 def pips(size: int, full: int, tone: str = "") -> SafeString:
-    """Members as dots, the first `full` of them filled."""
+    """Render members as dots, the first `full` of them filled."""
     dots = ["full" if number < full else "" for number in range(size)]
     marks = format_html_join("", '<i class="pip {}"></i>', ((dot,) for dot in dots))
     return format_html(
@@ -217,7 +222,7 @@ def survived(size: int) -> int:
 
 @register.simple_tag
 def ago(moment: datetime | None) -> SafeString:
-    """How long since, kept up to date by the page's script."""
+    """Render the time since `moment`, which the page's script keeps up to date."""
     if moment is None:
         return format_html('<span class="soft">{}</span>', gettext("never"))
     return format_html(
@@ -236,7 +241,7 @@ def format_age(age: timedelta) -> str:
 
 @register.simple_tag
 def lasted(start: datetime | None, end: datetime | None) -> SafeString:
-    """From start to end; while there is no end, a clock that runs."""
+    """Render a duration, as a running clock while `end` is None."""
     if start is None:
         return SafeString("")
     seconds = ((end or timezone.now()) - start).total_seconds()
@@ -252,14 +257,14 @@ def lasted(start: datetime | None, end: datetime | None) -> SafeString:
 
 
 def format_exact_duration(seconds: float) -> str:
-    """A duration that is over: fractions matter when it was short."""
+    """Format a finished duration, with tenths of a second under a minute."""
     if seconds < _MINUTE:
         return gettext("{n} s").replace("{n}", f"{max(seconds, 0):.1f}")
     return _format_duration(seconds)
 
 
 def _format_duration(seconds: float) -> str:
-    """Two units at most: 12 s, 3 min 5 s, 2 h 4 min, 12 d 3 h."""
+    """Format with at most two units: 12 s, 3 min 5 s, 2 h 4 min, 12 d 3 h."""
     pairs = ((_DAY, _HOUR), (_HOUR, _MINUTE), (_MINUTE, 1))
     large, small = next((pair for pair in pairs if seconds >= pair[0]), pairs[-1])
     first, rest = divmod(int(max(seconds, 0)), large)
@@ -282,7 +287,7 @@ def _format_largest_unit(seconds: float) -> str:
 
 @register.filter
 def clock(moment: datetime | None) -> str:
-    """The time of a line of the log."""
+    """Format the time of a log line, with milliseconds."""
     if not moment:
         return ""
     return f"{moment:%H:%M:%S}.{moment.microsecond // 1000:03d}"
@@ -290,13 +295,13 @@ def clock(moment: datetime | None) -> str:
 
 @register.filter
 def has_newer(version: str) -> bool:
-    """Whether the panel knows a release to upgrade to."""
+    """Return whether the panel knows a release to upgrade to."""
     return default_upgrade_target(version) != version
 
 
 @register.filter
 def flag(name: str) -> str:
-    """An option as etcd's command line writes it."""
+    """Format an option name as an etcd command-line flag."""
     return "--" + name.replace("_", "-")
 
 
@@ -307,7 +312,7 @@ def as_flag(value: object) -> str:
 
 @register.filter
 def at_field(warnings: Any, name: str) -> Iterator[Any]:
-    """The warnings that stand at one field."""
+    """Return the warnings for one field."""
     return (warning for warning in warnings or () if warning.field == name)
 
 
@@ -326,6 +331,6 @@ def nav_section(context: template.Context) -> str:
 
 @register.simple_tag
 def page_language() -> str:
-    """The language of the page as browsers write it."""
+    """Return the active language as a tag for the HTML `lang` attribute."""
     code = get_language() or "en"
     return {"zh-hans": "zh-Hans"}.get(code, code)

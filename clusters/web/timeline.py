@@ -1,4 +1,4 @@
-"""The steps of an operation as a page shows them: phase by phase, roll-back apart."""
+"""Group an operation's steps into phases, with the rollback shown separately."""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ from clusters.queries.operations import OperationProgress, StepLine
 from clusters.queries.previews import PlannedStep
 from clusters.web.member_steps import member_summary
 
-# In the order in which people read them: what was comes before what takes its place.
+# In display order: old resources come before those that replace them.
 _PHASES: Mapping[str, str | Promise] = {
     StepKind.CHECK_HOST: gettext_lazy("Checks"),
     StepKind.CHECK_DISCOVERY: gettext_lazy("Checks"),
@@ -81,7 +81,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Gauge:
-    """How far one step is, in numbers and words."""
+    """The progress of one step, as numbers and as text."""
 
     current: int
     total: int
@@ -90,7 +90,7 @@ class Gauge:
 
 @dataclass(frozen=True, slots=True)
 class PlanLine:
-    """Steps of one kind and cause, with all that they are done to."""
+    """Steps of the same kind and cause, with all their targets."""
 
     kind: str
     target: str
@@ -130,10 +130,10 @@ class Phase:
 
 @dataclass(frozen=True, slots=True)
 class Timeline:
-    """What is done, and what is rolled back; `has_hosts` when on more than one.
+    """The forward and rollback phases; `has_hosts` if they span several hosts.
 
-    `missed` are the steps that an end came before. `evidence` is what was seen, without
-    what the explanation says word for word.
+    `missed` holds the steps that never started because the operation ended. `evidence`
+    omits lines that repeat the explanation.
     """
 
     phases: tuple[Phase, ...]
@@ -167,7 +167,7 @@ def _never_started(step: StepLine) -> bool:
 
 
 def plan_phases(plan: PlanPreview) -> list[tuple[str, list[PlanLine]]]:
-    """The lines of a plan that is not yet carried out, one for steps that are alike."""
+    """Group a plan's steps by phase, merging similar steps into one line."""
     ordered = sorted(plan.steps, key=lambda step: _order(step.kind))
     similar = [list(group) for _key, group in groupby(ordered, _group_key)]
     lines = [_plan_line(steps) for steps in similar]
@@ -189,7 +189,7 @@ def _group_key(step: PlannedStep) -> tuple[str, str]:
 
 
 def _phases(steps: Iterable[StepLine]) -> tuple[Phase, ...]:
-    """Where members change one after the other, each is a phase of its own."""
+    """Group steps into phases; in a rolling change, each member is one phase."""
     ordered = sorted(steps, key=lambda step: (_order(step.kind), step.seq))
     if any(
         step.member or step.kind == StepKind.TAKE_OFFLINE_SNAPSHOT for step in ordered
@@ -204,7 +204,7 @@ def _phases(steps: Iterable[StepLine]) -> tuple[Phase, ...]:
 
 
 def _by_title(steps: Iterable[T], title: Callable[[T], str]) -> dict[str, list[T]]:
-    """Phases in their order; each comes once, also where another is in its midst."""
+    """Group steps by title in order, each title once even if steps interleave."""
     found: dict[str, list[T]] = {}
     for step in steps:
         found.setdefault(title(step), []).append(step)

@@ -1,4 +1,4 @@
-"""Discovery tokens: all of them, and the end of one that nobody uses."""
+"""Pages to list and revoke discovery tokens."""
 
 from uuid import UUID
 
@@ -18,7 +18,7 @@ from clusters.web.parameters import text_param
 @require_safe
 @handle_panel_errors
 def token_list(request: HttpRequest) -> HttpResponse:
-    """Every token with its state and who registered, newest first."""
+    """List all tokens with their state and registrations, newest first."""
     store, before = text_param(request.GET, "store"), _cursor(request)
     rows, more = queries.token_list(store=store, before=before)
     context = {
@@ -37,7 +37,7 @@ def token_list(request: HttpRequest) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def revoke(request: HttpRequest, token_id: UUID) -> HttpResponse:
-    """Burn a fresh token: it is never offered again."""
+    """Revoke an unused token so that it is never used."""
     token = actions.discard_token(get_actor(request), token_id)
     messages.success(request, _("Revoked the token and removed its keys."))
     if token.store is None:
@@ -46,7 +46,7 @@ def revoke(request: HttpRequest, token_id: UUID) -> HttpResponse:
 
 
 def _cursor(request: HttpRequest) -> str:
-    """The token after which a page begins, when there is such a one."""
+    """Return the `before` cursor if that token exists, otherwise ""."""
     value = request.GET.get("before", "")
     try:
         return queries.token_row(UUID(value)).id

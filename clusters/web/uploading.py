@@ -1,4 +1,4 @@
-"""The form for a snapshot that was made elsewhere; its file is kept while it comes."""
+"""The snapshot upload page, which streams the file straight to storage."""
 
 from typing import Any
 
@@ -24,7 +24,7 @@ from clusters.web.parameters import text_param
 
 
 class StreamingUploadHandler(FileUploadHandler):
-    """Hands each piece on, so that nothing is written twice."""
+    """Passes each chunk to the upload, so that the file is written only once."""
 
     def __init__(self, upload: Upload) -> None:
         super().__init__()
@@ -44,10 +44,10 @@ class StreamingUploadHandler(FileUploadHandler):
             raise StopUpload(connection_reset=True) from error
 
     def file_complete(self, file_size: int) -> None:
-        """There is no file for Django."""
+        """Return no file, since Django does not store this upload."""
 
 
-# The form is only read once its file has a place to go to; then its token is checked.
+# The CSRF check reads the body, so it runs only after the upload handler is set.
 @csrf_exempt
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors

@@ -1,4 +1,4 @@
-"""Addresses of the pages."""
+"""URL patterns of the web UI."""
 
 from django.urls import path
 

@@ -1,4 +1,4 @@
-"""Users, for a superuser: who there is, what they may do, and their end."""
+"""User management pages, for superusers."""
 
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
@@ -29,7 +29,7 @@ from clusters.web.answers import (
 @require_safe
 @handle_panel_errors
 def users(request: HttpRequest) -> HttpResponse:
-    """All users with their roles."""
+    """List all users with their roles."""
     authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     return render(request, "users/list.html", {"users": user_list()})
 
@@ -37,7 +37,7 @@ def users(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
-    """A new user, who gets a link to choose a password."""
+    """Create a user and show the link for choosing a password."""
     authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     form = UserForm(request.POST or None)
     if request.method == "POST" and form.is_valid():
@@ -53,7 +53,7 @@ def create(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def user(request: HttpRequest, user_id: int) -> HttpResponse:
-    """One user: name, role, whether they may log in, and their API tokens."""
+    """Show or change a user's name, role and active flag; list their API tokens."""
     authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
     initial = {"name": found.name, "role": found.role, "is_active": found.is_active}
@@ -84,14 +84,14 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
 @require_POST
 @handle_panel_errors
 def new_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
-    """A link at which the user sets a new password, once."""
+    """Show a new one-time link for setting the user's password."""
     return _render_password_link(request, user_id)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def delete(request: HttpRequest, user_id: int) -> HttpResponse:
-    """Say what goes and what stays, and let it be confirmed by typing the name."""
+    """Show the consequences, and delete the user once the name is typed."""
     authorize(get_actor(request), AccessLevel.MANAGE_USERS)
     found = user_row(user_id)
     form = ConfirmForm(request.POST if request.method == "POST" else None)
@@ -117,7 +117,7 @@ def _user_request(form: UserForm) -> UserRequest:
 
 
 def _render_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
-    """No redirect: the link is in this answer alone."""
+    """Render the link instead of redirecting: it exists only in this response."""
     number, token = actions.password_link(get_actor(request), user_id)
     path = reverse("set_password", args=[number, token])
     context = {

@@ -1,4 +1,4 @@
-"""The versions one can choose among, and why the rest can not do what is asked."""
+"""The etcd versions to choose from, and why the others are ruled out."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VersionChoice:
-    """One version that the chosen hosts have, or can get."""
+    """One version that the chosen hosts have or can download."""
 
     version: str
     is_there: bool
@@ -23,10 +23,10 @@ class VersionChoice:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VersionChoices:
-    """The versions that can do what is asked; `rest` says why the others can not.
+    """The versions that support the request; `rest` says why others do not.
 
-    The first is taken unless another is chosen; `has_newer` when it is an installed one
-    and a newer one could be downloaded.
+    The first is the default. `has_newer` means that it is an installed version and a
+    newer one could be downloaded.
     """
 
     fitting: tuple[VersionChoice, ...] = ()
@@ -41,9 +41,9 @@ class VersionChoices:
 def build_version_choices(
     chosen: Sequence[HostView], request: ClusterRequest
 ) -> VersionChoices:
-    """What every chosen host has or can get, newest first.
+    """Return the versions that every chosen host has or can get, newest first.
 
-    The first is what a create without a version takes: of processes, one that is there.
+    The first is the default for a create; on process hosts, installed ones come first.
     """
     if not chosen:
         return VersionChoices()

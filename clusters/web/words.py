@@ -1,4 +1,4 @@
-"""The word, colour and sign of each state, and the titles of steps."""
+"""Labels, colors and icons for states, and titles for steps and choices."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ LazyText = str | Promise
 
 @dataclass(frozen=True, slots=True)
 class StateStyle:
-    """How a state is shown; colour and sign never say more than the word does."""
+    """The label, color and icon of a state; color and icon only repeat the label."""
 
     word: LazyText
     tone: str
@@ -56,7 +56,7 @@ MEMBER: Mapping[str, StateStyle] = {
     MemberStatus.UNKNOWN: StateStyle(_("not checked yet"), "idle", "question"),
 }
 
-# The same in the table of members, where one that ran before has stopped.
+# For the member table, which also tells stopped members from unstarted ones.
 CONDITION: Mapping[str, StateStyle] = {
     **MEMBER,
     Condition.STOPPED: StateStyle(pgettext_lazy("member", "stopped"), "bad", "cross"),
@@ -221,7 +221,7 @@ STEP_TITLES: Mapping[str, LazyText] = {
     StepKind.FORGET_CLUSTER: _("Remove {name} from the panel"),
 }
 
-# What a person accepts by ticking a warning's box; other codes stand for themselves.
+# Checkbox labels for accepting warnings; other codes are shown as they are.
 WARNINGS: Mapping[str, LazyText] = {
     "size_even": _("an even number of members"),
     "release_corrupting": _("a version that can corrupt data"),
@@ -238,7 +238,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "image_release_untold": _("an image whose tag does not name its version"),
 }
 
-# A mark of a release, short enough for a list; its whole sentence is beside it.
+# Short labels of release advisories, for lists; the full text is shown beside them.
 ADVISORIES: Mapping[str, LazyText] = {
     "release_corrupting": _("can corrupt data"),
     "release_below_security_floor": _("lacks security fixes"),
@@ -255,7 +255,7 @@ EXPORT_TITLES: Mapping[str, LazyText] = {
     "zone": _("DNS zone"),
 }
 
-# What one does with an export: that of containers, and that of processes.
+# The description of each export format: for containers, and for processes.
 EXPORT_SENTENCES: Mapping[str, tuple[LazyText, LazyText]] = {
     "compose": (
         _("Runs with docker compose up: the same members on the same volumes."),
@@ -282,13 +282,13 @@ _UNKNOWN_TONE = "idle"
 
 
 def get_style(table: Mapping[str, StateStyle], state: str) -> StateStyle:
-    """The look of a state; one that is not known is shown by its own name."""
+    """Return a state's style; an unknown state is labeled with its own code."""
     found = table.get(state)
     return found or StateStyle(state.replace("_", " "), _UNKNOWN_TONE, "question")
 
 
 def format_title(table: Mapping[str, LazyText], kind: str, name: str) -> str:
-    """A title with its name; a kind that is not known is shown by its own name."""
+    """Return the title with `name` filled in; an unknown kind shows its own code."""
     template = table.get(kind)
     if template is None:
         return f"{kind.replace('_', ' ')} {name}"

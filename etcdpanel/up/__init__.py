@@ -1,5 +1,5 @@
-"""One command starts the whole panel and keeps it up.
+"""The launcher: one command that starts and supervises all panel processes.
 
-The parent lives as long as the panel and does nothing but wait, so nothing here
-imports Django, except `prepare`, which runs in a process of its own.
+The parent lives as long as the panel and only waits, so nothing here imports Django,
+except `prepare`, which runs in its own process.
 """

@@ -8,7 +8,7 @@ from etcdpanel.overview import PANEL_COMMANDS, get_translator
 from etcdpanel.pipes import ignore_broken_pipes
 from etcdpanel.up.console import EXIT_BAD_SETTING, LaunchError, print_error
 
-# What starts a panel may say where it listens; a variable says it for good.
+# These options override their environment variables for one run.
 OPTIONS = {"port": "ETCDPANEL_PORT", "bind": "ETCDPANEL_BIND"}
 
 
@@ -54,7 +54,7 @@ def dispatch(options: Namespace) -> None:
 
 
 def main(args: list[str]) -> int:
-    # Both spellings, as of all commands.
+    # Accept underscores as well as hyphens, like all other commands.
     args = [word.replace("_", "-") for word in args[:1]] + args[1:]
     try:
         dispatch(build_parser().parse_args(args))
@@ -62,7 +62,7 @@ def main(args: list[str]) -> int:
         print_error(error.full_message())
         return error.code
     except Exception as error:
-        # Known by name, for only Django can name the class.
+        # Compared by name, to avoid importing Django.
         if type(error).__name__ != "ImproperlyConfigured":
             raise
         print_error(str(error))

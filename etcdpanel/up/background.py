@@ -1,4 +1,4 @@
-"""Start a panel that outlives this command, and stop whichever runs."""
+"""Starting the panel in the background, and stopping a running panel."""
 
 import json
 import os
@@ -20,7 +20,7 @@ POLL_SECONDS = 0.05
 
 
 def start(home: Home) -> dict[str, Any] | None:
-    """What a new panel tells about itself; nothing when one runs already."""
+    """Start a panel and return its startup info; None if one is already running."""
     if lock.get_holder(home) is not None:
         return None
     home.create()
@@ -37,7 +37,7 @@ def start(home: Home) -> dict[str, Any] | None:
             start_new_session=True,
         )
     os.close(writable)
-    # Ends when the panel has told, or has died.
+    # Reading ends when the panel has reported its startup info or has died.
     with os.fdopen(readable, encoding="utf-8") as pipe:
         startup_json = pipe.read()
     if startup_json:

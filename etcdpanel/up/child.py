@@ -1,4 +1,4 @@
-"""One process of the panel: started, watched, started again, stopped."""
+"""A supervised child process of the launcher, with restart backoff and logs."""
 
 import contextlib
 import os
@@ -12,18 +12,18 @@ from pathlib import Path
 
 from etcdpanel.home import ROOT
 
-# Seconds before the next start of one that keeps dying; the first is at once.
+# Seconds before each restart of a crashing process; the first is immediate.
 RESTART_DELAYS = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0, 10.0)
-# Who lived this long is not in a loop of deaths.
+# A process that ran this long is not in a crash loop.
 STABLE_SECONDS = 60.0
-# Threads come and go; the C library would keep a heap for each of sixteen.
+# With many short-lived threads, glibc would keep up to sixteen heaps.
 LOW_MEMORY_ENV = {"MALLOC_ARENA_MAX": "2"}
 MAX_LOG_BYTES = 10 * 1024 * 1024
 
 
 @dataclass(frozen=True)
 class ProcessSpec:
-    """What to run, and how long it may take to stop."""
+    """The command of a panel process, its log file and its stop timeout."""
 
     name: str
     command: tuple[str, ...]
@@ -34,7 +34,7 @@ class ProcessSpec:
 
 
 class ChildProcess:
-    """A part's process, the only one of its part at a time."""
+    """The process for one ProcessSpec; at most one runs at a time."""
 
     def __init__(self, spec: ProcessSpec) -> None:
         self.spec = spec
@@ -48,8 +48,10 @@ class ChildProcess:
         return self.process.pid if self.process else 0
 
     def start(self) -> None:
-        """In a session of its own: Ctrl-C reaches only the parent, which stops
-        its children in order."""
+        """Start the process in its own session.
+
+        Ctrl-C then reaches only the parent, which stops its children in order.
+        """
         rotate_log(self.spec.log)
         with self.spec.log.open("ab") as log:
             self.process = subprocess.Popen(  # noqa: S603  # our own commands
@@ -65,12 +67,15 @@ class ChildProcess:
         self.started = time.monotonic()
 
     def poll_exit(self) -> str:
-        """How it ended, in words, once; empty while it runs or waits."""
+        """If the process has just exited, schedule a restart and describe the exit.
+
+        Returns "" while it is running or waiting to restart.
+        """
         if self.process is None or self.process.poll() is None:
             return ""
         code = self.process.returncode
         uptime = time.monotonic() - self.started
-        # Its children would go on beside the next start's.
+        # Otherwise its children would keep running alongside those of the next start.
         kill_group(self.process.pid)
         self.process = None
         self.crash_count = 1 if uptime > STABLE_SECONDS else self.crash_count + 1
@@ -80,7 +85,7 @@ class ChildProcess:
         return f"{describe_exit(code)} after {uptime:.0f} s; {restart_note}"
 
     def kill(self) -> None:
-        """End what is left of it and of its group."""
+        """Kill the process and its process group."""
         if self.process is None:
             return
         kill_group(self.process.pid)
@@ -89,7 +94,7 @@ class ChildProcess:
 
 
 def kill_group(pid: int) -> None:
-    """End what is left of a session; members have sessions of their own."""
+    """Kill a process group; etcd members have their own sessions and survive."""
     with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(pid, signal.SIGKILL)
 
@@ -101,9 +106,9 @@ def describe_exit(code: int) -> str:
 
 
 def rotate_log(log: Path) -> None:
-    """Keep one older piece; truncating in place suits a running writer too.
+    """Copy a large log to NAME.1 and truncate it, which is safe for its writer.
 
-    On a full disk the older piece is given up, and its space with it.
+    On a full disk the older copy is deleted to free its space.
     """
     if not log.exists() or log.stat().st_size < MAX_LOG_BYTES:
         return

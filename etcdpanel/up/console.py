@@ -1,4 +1,4 @@
-"""What the launcher prints, and how."""
+"""Console output of the launcher: messages, errors, progress bars and tables."""
 
 import sys
 from collections.abc import Iterable
@@ -11,7 +11,7 @@ def say(line: str = "", *, to: TextIO | None = None) -> None:
         stream.write(f"{line}\n")
         stream.flush()
     except OSError:
-        # The terminal is gone; the panel is not.
+        # The terminal has closed, but the panel keeps running.
         pass
 
 
@@ -23,7 +23,7 @@ def print_error(line: str) -> None:
 
 
 class LaunchError(Exception):
-    """It did not work: why, what to do, and the lines that show it."""
+    """A launcher failure: a message with advice, an exit code and log lines."""
 
     def __init__(
         self, message: str, *, code: int = 1, evidence: Iterable[str] = ()
@@ -37,7 +37,7 @@ class LaunchError(Exception):
 
 
 class ProgressBar:
-    """One line, redrawn on a terminal; elsewhere a line for each change."""
+    """A progress bar, redrawn on a terminal and printed per change elsewhere."""
 
     WIDTH = 30
 
@@ -49,7 +49,7 @@ class ProgressBar:
     def show(self, done: int, total: int, label: str) -> None:
         filled = self.WIDTH * done // max(total, 1)
         bar = "#" * filled + "." * (self.WIDTH - filled)
-        # Without a plan yet there is nothing to count.
+        # There is no step count until the operation has a plan.
         line = f"[{bar}] {f'{done}/{total}  ' if total else ''}{label}"
         if line == self.last:
             return
@@ -65,7 +65,7 @@ class ProgressBar:
 
 
 def format_table(rows: list[tuple[str, ...]]) -> str:
-    """Columns as wide as their widest cell; the first row is the heading."""
+    """Format rows in aligned columns; the first row is the heading."""
     widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
     lines = (
         "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True))

@@ -1,4 +1,4 @@
-"""`demo`: a panel in the background and a cluster of three, made through REST."""
+"""`demo`: starts a background panel and creates a three-member cluster via REST."""
 
 import json
 import subprocess
@@ -23,12 +23,12 @@ ResultT = TypeVar("ResultT")
 
 NAME = "demo"
 SIZE = 3
-# Known to corrupt data when members are killed; what the packaged etcd is.
+# These corrupt data when members are killed; the packaged etcd is one of them.
 CORRUPTING_VERSIONS = {"3.5.0", "3.5.1", "3.5.2"}
-# A worker starts in seconds, but not on a machine that is busy with other work.
+# A worker starts in seconds, except on a busy machine.
 HOSTS_SECONDS = 180.0
 OPERATION_SECONDS = 900.0
-# For a release that is better than what is installed, but not worth a long wait.
+# For a release that is newer than the installed one but not worth a long wait.
 FETCH_SECONDS = 30.0
 STATUS_SECONDS = 20.0
 POLL_SECONDS = 0.2
@@ -43,7 +43,7 @@ def demo() -> None:
 
 
 def clean() -> None:
-    """Remove the cluster through the panel, for only it knows all its parts."""
+    """Delete the cluster through the panel, which knows all its parts, then stop."""
     home = homes.from_environment()
     api = ApiClient(*ensure_panel(home))
     if cluster_exists_when_idle(api):
@@ -56,7 +56,7 @@ def clean() -> None:
 
 
 def ensure_panel(home: Home) -> tuple[str, str]:
-    """The address of the panel and a token for it."""
+    """Start the panel if necessary, and return its address and an API token."""
     startup_info = background.start(home)
     found = lock.get_holder(home)
     if found is None:
@@ -73,7 +73,7 @@ def ensure_panel(home: Home) -> tuple[str, str]:
 
 
 def get_token(home: Home, address: str) -> str:
-    """The one of last time if it still opens the door."""
+    """Return the saved API token if it is still valid, otherwise a new one."""
     token_file = home.run / "demo.json"
     try:
         value = str(json.loads(token_file.read_text(encoding="utf-8"))["token"])
@@ -100,7 +100,7 @@ def new_token() -> str:
 
 
 def cluster_exists_when_idle(api: ApiClient) -> bool:
-    """Is the cluster there, once what is being done to it has ended?"""
+    """Wait for any running operation, then return whether the cluster exists."""
     cluster = api.find(f"/clusters/{NAME}/")
     if cluster is None:
         return False
@@ -113,7 +113,7 @@ def cluster_exists_when_idle(api: ApiClient) -> bool:
 
 
 def create(api: ApiClient) -> None:
-    """On the first place that works, saying why not on the others."""
+    """Create the cluster on the first host that works, explaining each one skipped."""
     hosts = sorted(wait_for_hosts(api), key=lambda host: host["kind"] != "docker")
     for number, host in enumerate(hosts):
         if not host["usable"]:
@@ -131,7 +131,7 @@ def create(api: ApiClient) -> None:
 
 
 def create_on(api: ApiClient, host: Json) -> None:
-    """With the newest release if it soon comes, or else with what is installed."""
+    """Use the newest release if it downloads quickly, otherwise the installed one."""
     newest = version_to_download(host)
     if newest:
         try:
@@ -144,7 +144,7 @@ def create_on(api: ApiClient, host: Json) -> None:
 
 
 def version_to_download(host: Json) -> str:
-    """The newest release, where another is installed; an engine has its own way."""
+    """Return the newest release if a process host has only others; otherwise ""."""
     newest = next(iter(host["pullable"]), "") if host["kind"] == "process" else ""
     return newest if host["versions"] and newest not in host["versions"] else ""
 
@@ -175,7 +175,7 @@ def create_cluster(
 
 
 def await_release(api: ApiClient, operation: str, seconds: float) -> None:
-    """Until it is fetched, or could not be; LaunchError when that takes too long."""
+    """Wait for the download to end; on a timeout, cancel and raise LaunchError."""
     say(f"  It is fetched first, for {seconds:.0f} s at most.")
 
     def is_decided() -> bool:
@@ -186,7 +186,7 @@ def await_release(api: ApiClient, operation: str, seconds: float) -> None:
 
     if poll_until(is_decided, seconds):
         return
-    with suppress(LaunchError):  # it may have ended just now
+    with suppress(LaunchError):  # it may have just finished
         api.call("POST", f"/operations/{operation}/cancel/")
     try:
         follow_operation(api, operation)
@@ -196,7 +196,7 @@ def await_release(api: ApiClient, operation: str, seconds: float) -> None:
 
 
 def wait_for_hosts(api: ApiClient) -> list[Json]:
-    """The hosts, once the worker has looked at each of them."""
+    """Return the hosts once the worker has checked each of them."""
 
     def all_seen() -> list[Json]:
         hosts = api.results("/hosts/")
@@ -209,7 +209,7 @@ def wait_for_hosts(api: ApiClient) -> list[Json]:
 
 
 def poll_until(check: Callable[[], ResultT], seconds: float) -> ResultT:
-    """The first answer that is something, or the last one that was nothing."""
+    """Return the first truthy result of `check`, or the last one at the timeout."""
     deadline = time.monotonic() + seconds
     pause = threading.Event()
     while not (result := check()) and time.monotonic() < deadline:
@@ -218,7 +218,7 @@ def poll_until(check: Callable[[], ResultT], seconds: float) -> ResultT:
 
 
 def follow_operation(api: ApiClient, operation: str) -> None:
-    """Its steps on the terminal until it has ended; LaunchError unless it did well."""
+    """Show an operation's progress until it ends; raise LaunchError if it fails."""
     progress = ProgressBar(sys.stdout)
 
     def ended() -> Json | None:
@@ -246,7 +246,7 @@ def describe_step(step: Json) -> str:
 
 
 def operation_error(api: ApiClient, operation: Json) -> LaunchError:
-    """Why it failed, what to do, and how it went."""
+    """Return an error with a failed operation's cause, advice and last events."""
     events = api.results(f"/operations/{operation['id']}/events/")
     heading = f"Operation {operation['state'].replace('_', ' ')}:"
     parts = (heading, operation["explanation"], operation["advice"])
@@ -257,11 +257,13 @@ def operation_error(api: ApiClient, operation: Json) -> LaunchError:
 
 
 def print_cluster(api: ApiClient) -> None:
-    """The membership as the panel sees it, and where to go from here."""
+    """Print the cluster's members, its health and the next steps."""
     path = f"/clusters/{NAME}/"
 
     def all_started() -> bool:
-        """By a look of the panel that runs now, not by one of last week."""
+        """Return whether all members have started, according to a fresh health
+        check.
+        """
         members = api.results(f"{path}members/")
         is_known = api.get(path)["verdict"]["state"] != "unknown"
         return is_known and all(m["status"] == "started" for m in members)

@@ -1,4 +1,4 @@
-"""Web loads its code while the database is prepared, and waits here to serve."""
+"""Startup gate: the web process loads its code, then waits for the database."""
 
 import os
 
@@ -6,9 +6,9 @@ GATE_VARIABLE = "PANEL_GATE"
 
 
 class StartupGate:
-    """The launcher's end: a pipe whose end of file says "go on".
+    """The launcher's side of the gate: a pipe whose EOF lets the web process serve.
 
-    It stays passable: a web process that is started again goes through at once.
+    The gate stays open, so a restarted web process passes immediately.
     """
 
     def __init__(self) -> None:
@@ -25,7 +25,7 @@ class StartupGate:
 
 
 def wait_for_gate() -> None:
-    """The web process's end; without a launcher there is no gate."""
+    """Block until the launcher opens the gate; do nothing without a launcher."""
     descriptor = os.environ.pop(GATE_VARIABLE, "")
     if descriptor:
         os.read(int(descriptor), 1)

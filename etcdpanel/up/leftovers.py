@@ -1,7 +1,7 @@
-"""End the children of a panel whose parent was killed.
+"""Cleanup of the child processes that a killed launcher left running.
 
-Runs in a process of its own (`python -m etcdpanel.up.leftovers`): psutil would
-stay in the parent's memory for as long as the panel runs.
+Runs in its own process (`python -m etcdpanel.up.leftovers`), because psutil would
+otherwise stay in the parent's memory as long as the panel runs.
 """
 
 import os
@@ -18,12 +18,12 @@ GRACE_SECONDS = 5.0
 
 
 def find_process_group(pid: int, started: float) -> Iterator[psutil.Process]:
-    """The process of that id and start, and the group that it led."""
+    """Yield the process with this PID and start time, and the group that it led."""
     for process in psutil.process_iter():
         try:
             age = process.create_time() - started
             if process.pid == pid and abs(age) > records.START_TOLERANCE_SECONDS:
-                return  # the id is somebody else's by now
+                return  # the PID has been reused
             if os.getpgid(process.pid) != pid or age < -records.START_TOLERANCE_SECONDS:
                 continue
             if process.pid == pid or "etcdpanel" in " ".join(process.cmdline()):
@@ -33,7 +33,7 @@ def find_process_group(pid: int, started: float) -> Iterator[psutil.Process]:
 
 
 def terminate_all(processes: list[psutil.Process]) -> None:
-    """Ask all at once: their leaders answer, the others go with them."""
+    """Send SIGTERM to all processes at once, then kill those that remain."""
     for process in processes:
         with suppress(psutil.NoSuchProcess):
             process.terminate()
@@ -54,7 +54,7 @@ def main() -> None:
     names = ", ".join(f"{name} (pid {pid})" for name, pid in pids.items())
     if names:
         say(f"Stopping what a killed panel left running: {names}.")
-    # Last the broker: the worker hands back what it holds.
+    # Stop the broker last, so that the worker can return its unacknowledged messages.
     broker = found.pop("broker", [])
     terminate_all([process for group in found.values() for process in group])
     terminate_all(broker)

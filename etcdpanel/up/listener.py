@@ -1,4 +1,4 @@
-"""The panel's port: taken before anything starts, and kept while web restarts."""
+"""The panel's listening socket: bound first, and kept open across web restarts."""
 
 import errno
 import os
@@ -9,7 +9,7 @@ from etcdpanel.up.console import LaunchError
 
 EXIT_PORT_TAKEN = 4
 LOOPBACK = ("127.0.0.1", "::1", "localhost")
-# What a socket may wait for while the web process starts or restarts.
+# Connections that can queue while the web process starts or restarts.
 BACKLOG = 2048
 
 
@@ -35,8 +35,8 @@ def explain_bind_error(bind: str, port: int, error: OSError) -> str:
 
 
 def describe_port_owner(port: int) -> str:
-    """As far as this user may see it."""
-    import psutil  # the parent ends after this, so its size does not matter
+    """Describe the process listening on a port, if this user can see it."""
+    import psutil  # the parent exits after this, so memory does not matter
 
     try:
         found = [
@@ -55,13 +55,13 @@ def describe_port_owner(port: int) -> str:
 
 
 def local_url(bind: str, port: int) -> str:
-    """Where a browser on this machine finds it."""
+    """Return the panel's URL for a browser on this machine."""
     host = {"0.0.0.0": "127.0.0.1", "::": "[::1]"}.get(bind, bind)  # noqa: S104
     return f"http://{f'[{host}]' if ':' in host and '[' not in host else host}:{port}"
 
 
 def ssh_tunnel_command(bind: str, port: int) -> str:
-    """The line that brings the panel to the desk of whoever came by ssh."""
+    """Return an ssh tunnel command for remote users, or "" if none is needed."""
     ssh_connection = os.environ.get("SSH_CONNECTION", "").split()
     if bind in LOOPBACK and not ssh_connection:
         return ""

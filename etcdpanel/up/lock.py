@@ -1,4 +1,4 @@
-"""One panel on one home: who holds it, and how to reach them."""
+"""The lock that allows one panel per home and records its PID and address."""
 
 import fcntl
 import json
@@ -15,14 +15,14 @@ EXIT_ALREADY_RUNNING = 3
 
 @dataclass(frozen=True)
 class LockHolder:
-    """The panel that runs on a home."""
+    """The PID and address of the panel that is running on a home."""
 
     pid: int
     address: str
 
 
 class HomeLock:
-    """The kernel frees it when its process dies, however that happens."""
+    """A file lock that the kernel releases however its process exits."""
 
     def __init__(self, home: Home, address: str) -> None:
         home.create()
@@ -48,7 +48,7 @@ def lock_file(home: Home) -> Path:
 
 
 def get_holder(home: Home) -> LockHolder | None:
-    """Who holds it now; a file that nobody has locked says nothing."""
+    """Return the current lock holder, or None if the file is missing or unlocked."""
     try:
         descriptor = os.open(lock_file(home), os.O_RDWR)
     except FileNotFoundError:
@@ -67,7 +67,7 @@ def read_holder(descriptor: int) -> LockHolder:
     try:
         return LockHolder(**json.loads(os.pread(descriptor, 4096, 0)))
     except ValueError:
-        # Locked a moment ago, not yet written.
+        # The lock was just taken and its content is not written yet.
         return LockHolder(0, "an address not yet known")
 
 

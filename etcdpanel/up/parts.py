@@ -1,4 +1,4 @@
-"""The four processes of a panel: what runs, and how long it may take to stop."""
+"""Commands and stop timeouts of the four panel processes."""
 
 import socket
 
@@ -13,16 +13,16 @@ def broker_spec(home: Home) -> ProcessSpec:
 
 
 def web_spec(home: Home, listener: socket.socket, gate: StartupGate) -> ProcessSpec:
-    """The socket is the parent's: while web restarts, browsers wait, no more."""
+    """Serve on the parent's socket, so that browsers just wait during a restart."""
     command = python_command(
         *("-m", "uvicorn", "etcdpanel.asgi:application"),
         *("--fd", str(listener.fileno())),
-        # Open streams would hold it for as long as their browsers look at them.
+        # Open streams would otherwise block shutdown for as long as browsers keep them.
         *("--timeout-graceful-shutdown", "2"),
-        # etcdpanel/asgi.py decides which proxies are believed.
+        # etcdpanel/asgi.py decides which proxies are trusted.
         "--no-proxy-headers",
         *("--no-access-log", "--no-server-header", "--lifespan", "off"),
-        # Not used here, and megabytes when loaded.
+        # WebSockets are unused, and loading them costs megabytes.
         *("--ws", "none"),
     )
     log = home.logs / "web.log"
@@ -32,7 +32,7 @@ def web_spec(home: Home, listener: socket.socket, gate: StartupGate) -> ProcessS
 
 def worker_spec(home: Home) -> ProcessSpec:
     command = python_command("-m", "etcdpanel.worker")
-    # Longer than its soft shutdown.
+    # Longer than the worker's soft shutdown timeout.
     return ProcessSpec("worker", command, home.logs / "worker.log", 25)
 
 

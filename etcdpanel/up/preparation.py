@@ -1,4 +1,4 @@
-"""Runs `prepare` beside the parent, the database and the static files at once."""
+"""Subprocesses that run `prepare` for the database and static files in parallel."""
 
 import json
 import subprocess
@@ -11,7 +11,9 @@ from etcdpanel.up.prepare import static_is_stale
 
 
 class PrepareRunner:
-    """Two short-lived processes: on two cores the first start is a second faster."""
+    """Up to two short-lived processes; on two cores this saves a second at first
+    start.
+    """
 
     def __init__(self, home: Home) -> None:
         self.log = home.logs / "prepare.log"
@@ -45,7 +47,7 @@ class PrepareRunner:
                 process.wait()
 
     def result(self) -> dict[str, str]:
-        """What `prepare` says about the first admin."""
+        """Return the first admin's details from `prepare`; raise if it failed."""
         output, _ = self.database.communicate()
         codes = {process.returncode for process in self.processes}
         if EXIT_BAD_SETTING in codes:
@@ -59,7 +61,7 @@ class PrepareRunner:
 
 
 def stop_leftovers(home: Home) -> None:
-    """Only a panel that was killed leaves its records."""
+    """Stop leftover processes if records exist, which only a killed panel leaves."""
     if records.exist(home):
         subprocess.run(  # noqa: S603  # our own command
             python_command("-m", "etcdpanel.up.leftovers"), cwd=ROOT, check=False

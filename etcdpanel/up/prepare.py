@@ -1,7 +1,7 @@
-"""What must be done before a panel serves: database, first admin, static files.
+"""Startup preparation: migrations, the first admin user and static files.
 
-The only module here that uses Django; it runs in processes of its own:
-`python -m etcdpanel.up.prepare database static`.
+The only launcher module that uses Django. It runs in its own processes: `python -m
+etcdpanel.up.prepare database static`.
 """
 
 import hashlib
@@ -23,14 +23,14 @@ ADMIN = "admin"
 
 
 def list_installed_packages() -> str:
-    """Changes with the version of any package; nothing is imported for it."""
+    """List the installed packages with their versions, without importing them."""
     django = importlib.util.find_spec("django")
     folder = Path(str(django and django.origin)).parent.parent
     return " ".join(sorted(path.name for path in folder.glob("*.dist-info")))
 
 
 def static_version() -> str:
-    """Changes when a static file may have changed: ours, or a package's."""
+    """Return a hash that changes when our static files or any package changes."""
     digest = hashlib.sha256(list_installed_packages().encode())
     for path in sorted(ROOT.glob("clusters/**/static/**/*")):
         if path.is_file():
@@ -51,20 +51,22 @@ def collect_static(home: Home) -> None:
     from django.core.management import call_command
 
     version = static_version()
-    # What older versions left is removed, or it would pile up.
+    # Clear the files of older versions, which would otherwise accumulate.
     call_command("collectstatic", interactive=False, clear=True, verbosity=0)
     write_private(home.static / ".version", version)
 
 
 def packages_version() -> int:
-    """Changes when a package may have brought something to migrate. SQLite keeps it in
-    its file, so it goes with the data that it is about, and has room for 31 bits."""
+    """Return a 31-bit hash of the packages, any of which may add migrations.
+
+    It is stored in SQLite's `user_version`, so it stays with the data it describes.
+    """
     digest = hashlib.sha256(list_installed_packages().encode()).digest()
     return int.from_bytes(digest[:4]) >> 1
 
 
 def database_is_ready(home: Home) -> bool:
-    """Whether all of this was done before: that takes a tenth of the time to see."""
+    """Return whether SQLite is already prepared; ten times faster than migrating."""
     if env.secret("ETCDPANEL_DATABASE_URL") or not home.database.exists():
         return False
     expected = {path.stem for path in ROOT.glob("clusters/migrations/0*.py")}
@@ -73,7 +75,7 @@ def database_is_ready(home: Home) -> bool:
         with closing(sqlite3.connect(read_only_uri, uri=True)) as db:
             ((version,),) = db.execute("PRAGMA user_version")
             ((has_users,),) = db.execute("SELECT EXISTS (SELECT 1 FROM auth_user)")
-            # Somebody may have gone back to an older release, and taken some back.
+            # Migrations may have been reverted for a downgrade to an older release.
             applied = db.execute(
                 "SELECT name FROM django_migrations WHERE app = 'clusters'"
             )
@@ -101,7 +103,7 @@ def migrate() -> None:
 
 
 def create_first_admin() -> dict[str, str]:
-    """Made when there is no user at all, and never changed afterwards."""
+    """Create the admin if there are no users; never change an existing one."""
     from django.contrib.auth import get_user_model
 
     users = get_user_model().objects
@@ -125,7 +127,7 @@ def main(tasks: list[str]) -> None:
 
 
 def prepare_database(home: Home) -> dict[str, str]:
-    """What there is to tell of the first admin."""
+    """Migrate if necessary, and return the details of a newly created admin."""
     if database_is_ready(home):
         return {}
     setup_django()
@@ -136,7 +138,7 @@ def prepare_database(home: Home) -> dict[str, str]:
 
 
 def check_settings() -> None:
-    """A wrong one is told without a traceback."""
+    """Load the settings, and report an invalid one without a traceback."""
     from django.core.exceptions import ImproperlyConfigured
 
     try:
@@ -154,7 +156,7 @@ def setup_django() -> None:
 
 
 def report_admin(admin: dict[str, str], *, as_json: bool) -> None:
-    """To the launcher, or to a person who reads the log of a container."""
+    """Print the admin's login as JSON for the launcher, or as text for a log."""
     if as_json:
         say(json.dumps(admin))
     elif admin:

@@ -1,4 +1,4 @@
-"""Is it up? Asked beside the parent's loop, so that the loop never blocks."""
+"""Readiness checks, run in a thread so that the supervisor loop never blocks."""
 
 import socket
 import threading
@@ -11,7 +11,7 @@ POLL_SECONDS = 0.02
 
 
 class ReadinessCheck:
-    """Asks in a thread until the answer is yes, and then wakes the loop."""
+    """Polls `check` in a thread until it succeeds, then wakes the supervisor loop."""
 
     def __init__(self, wake: WakeupPipe, check: Callable[[], bool]) -> None:
         self.wake = wake
@@ -39,9 +39,9 @@ class ReadinessCheck:
 
 
 def is_web_healthy(host: str, port: int) -> bool:
-    """Without an HTTP client, which would stay in the parent's memory.
+    """Request /healthz on a raw socket; an HTTP client would stay in memory.
 
-    The system answers for 0.0.0.0 and ::, which mean every address, on loopback.
+    Connections to the wildcard addresses 0.0.0.0 and :: go to loopback.
     """
     request = b"GET /healthz HTTP/1.0\r\nHost: localhost\r\n\r\n"
     try:

@@ -1,7 +1,7 @@
-"""Which processes a panel started, so that the next one finds what was left.
+"""Records of the processes a panel started, so the next one can clean them up.
 
-A parent that is killed cannot stop its children. They are found by process id
-*and* start time, for an id alone may belong to somebody else by now.
+A killed parent cannot stop its children. They are identified by PID *and* start time,
+because a PID may have been reused.
 """
 
 import json
@@ -12,10 +12,9 @@ from pathlib import Path
 from etcdpanel import home as homes
 from etcdpanel.home import Home
 
-# Between the note and the process's own start time.
+# Allowed difference between the recorded and the actual start time.
 START_TOLERANCE_SECONDS = 5.0
-# Stopped in this order: last the broker, so that the worker can hand back what
-# it holds.
+# The broker stops last, so that the worker can return its unacknowledged messages.
 STOP_ORDER = ("web", "beat", "worker", "broker")
 
 

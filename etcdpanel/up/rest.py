@@ -1,4 +1,4 @@
-"""The panel's own REST interface, as any script would call it."""
+"""A minimal client for the panel's own REST API."""
 
 import http.client
 import json
@@ -13,7 +13,7 @@ TIMEOUT = 30.0
 
 
 class ProblemError(LaunchError):
-    """The panel answered with a problem (RFC 9457)."""
+    """The panel responded with problem details (RFC 9457)."""
 
     def __init__(self, status: int, problem: Json) -> None:
         self.status = status
@@ -23,7 +23,7 @@ class ProblemError(LaunchError):
 
 
 class ApiClient:
-    """A connection a call: the panel may restart in between."""
+    """Opens one connection per call, because the panel may restart in between."""
 
     def __init__(self, address: str, token: str) -> None:
         self.server = urlsplit(address).netloc

@@ -1,4 +1,4 @@
-"""`run`: from an empty folder to a panel that answers, and then keep it up."""
+"""`run`: prepares the home, starts all panel processes and supervises them."""
 
 import json
 import os
@@ -24,13 +24,13 @@ EXIT_NOT_READY = 5
 PREPARE_SECONDS = 300.0
 BROKER_SECONDS = 10.0
 READY_SECONDS = 60.0
-# Before it answered once: more tries will not help.
+# If web crashes this often before its first response, retrying will not help.
 MAX_STARTUP_CRASHES = 3
 
 
 @dataclass(frozen=True)
 class StartupInfo:
-    """What there is to tell about a panel that answers."""
+    """The address and login details of a panel that has started."""
 
     address: str
     tunnel: str
@@ -39,7 +39,7 @@ class StartupInfo:
 
 
 class Launcher:
-    """One run of the panel, step by step."""
+    """The startup and shutdown sequence of one panel run."""
 
     def __init__(self) -> None:
         self.home = homes.from_environment()
@@ -63,7 +63,8 @@ class Launcher:
         self.gate.open()
         self.supervisor.start(parts.worker_spec(self.home))
         self.await_web()
-        # Nothing waits for it yet, and a small machine starts two at a time.
+        # Started last: nothing needs it yet, and a small machine starts only two at a
+        # time.
         self.supervisor.start(parts.beat_spec(self.home))
         return StartupInfo(
             address=self.address,
@@ -77,8 +78,8 @@ class Launcher:
         if self.wait_for_broker():
             return
         self.raise_if_stopped()
-        # Its port was taken meanwhile, or it cannot read what it kept: only doorbells,
-        # and the sweep needs none.
+        # Either its port was taken meanwhile or it cannot read its data. That holds
+        # only task messages, which the sweep does not need.
         self.supervisor.children["broker"].kill()
         moved_to = broker.quarantine_data(self.home)
         self.supervisor.start(parts.broker_spec(self.home))
@@ -133,7 +134,7 @@ class Launcher:
 
 
 def run(report_to: int | None = None) -> None:
-    """In the foreground; with `report_to`, for another process that waits for it."""
+    """Run the panel in the foreground; `report_to` is a pipe for the startup info."""
     launcher = Launcher()
     try:
         info = launcher.start()
@@ -148,7 +149,7 @@ def run(report_to: int | None = None) -> None:
 
 
 def send_startup_info(info: StartupInfo, descriptor: int) -> None:
-    """The password goes through a pipe, for logs are kept."""
+    """Send the startup info through a pipe, to keep the password out of logs."""
     with os.fdopen(descriptor, "w", encoding="utf-8") as pipe:
         json.dump(asdict(info), pipe)
 
@@ -170,7 +171,7 @@ def print_home(home: Home) -> None:
 
 
 def print_login(info: dict[str, Any]) -> None:
-    """A generated password is told once: only a digest of it is kept."""
+    """Print the login; a generated password is shown once, as only its hash is kept."""
     if info["password"]:
         say(f"  login  {info['user']} / {info['password']}  (shown only now)")
     elif info["user"]:

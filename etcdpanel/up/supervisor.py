@@ -1,4 +1,4 @@
-"""Keeps the panel's processes up, and stops them in order."""
+"""The supervisor, which restarts the panel's processes and stops them in order."""
 
 import time
 from collections.abc import Callable
@@ -10,21 +10,21 @@ from etcdpanel.up.child import ChildProcess, ProcessSpec, last_lines, rotate_log
 from etcdpanel.up.console import print_error
 from etcdpanel.up.wake import WakeupPipe
 
-# Longer than the hard time limit of a task: busy is not stuck.
+# Longer than a task's hard time limit, so that a busy worker is not taken as stuck.
 HEARTBEAT_TIMEOUT = 120.0
 CHECK_SECONDS = 30.0
 RECORD_RETRY_SECONDS = 2.0
 
 
 class Supervisor:
-    """The parent's loop. Order of `parts` is the order of starting."""
+    """The parent's main loop, which supervises the child processes."""
 
     def __init__(self, home: Home, wake: WakeupPipe) -> None:
         self.home = home
         self.wake = wake
         self.children: dict[str, ChildProcess] = {}
         self.heartbeat = HeartbeatMonitor(home.worker_heartbeat)
-        # Not looked after yet: what keeps one from starting is told elsewhere.
+        # Not supervised yet; their startup failures are reported elsewhere.
         self.unsupervised: set[str] = set()
         self.is_recorded = True
 
@@ -34,9 +34,9 @@ class Supervisor:
         self.record_children()
 
     def record_children(self) -> None:
-        """For the next start, should this parent die without stopping them.
+        """Record the children's PIDs in case this parent dies without stopping them.
 
-        On a full disk it is written down later: the panel goes on meanwhile.
+        On a full disk the write is retried later while the panel keeps running.
         """
         try:
             records.write(
@@ -50,7 +50,9 @@ class Supervisor:
             self.is_recorded = True
 
     def run_until(self, condition: Callable[[], bool], seconds: float) -> bool:
-        """Keep them up until that happens, the time is over or one asks to stop."""
+        """Supervise until `condition` holds; return False on a timeout or stop
+        signal.
+        """
         deadline = time.monotonic() + seconds
         while not self.wake.stop_requests and not condition():
             remaining = deadline - time.monotonic()
@@ -63,7 +65,7 @@ class Supervisor:
         self.run_until(lambda: False, float("inf"))
 
     def check_children(self) -> float:
-        """Start again what died; how long until there is something to do."""
+        """Restart exited children and return the seconds until the next check."""
         pause = CHECK_SECONDS
         watched = [c for n, c in self.children.items() if n not in self.unsupervised]
         for child in watched:
@@ -94,7 +96,9 @@ class Supervisor:
         print_error(f"{child.spec.name} {message}. Log: {log}{last}")
 
     def restart_stuck_worker(self) -> None:
-        """One that lives but takes no message; the sweep comes every 5 s."""
+        """Restart a worker that is alive but takes no tasks; beat sends one every 5
+        s.
+        """
         worker = self.children.get("worker")
         if worker is None or worker.process is None or not self.is_scheduler_settled():
             return
@@ -115,9 +119,9 @@ class Supervisor:
         )
 
     def stop(self, after: dict[str, Callable[[], None]]) -> None:
-        """In order; `after` says what to do once a part has stopped.
+        """Stop the children in order; `after` maps a name to a callback for its exit.
 
-        Asked once more, for instance by a second Ctrl-C, it stops waiting.
+        Another stop signal, such as a second Ctrl-C, ends the waiting.
         """
         stop_requests = max(self.wake.stop_requests, 1)
         for name in records.STOP_ORDER:
@@ -140,8 +144,10 @@ class Supervisor:
 
 
 class HeartbeatMonitor:
-    """How long the worker's pulse file has not changed, on a clock that does not
-    jump: the file's own time cannot be compared with ours."""
+    """Measures how long the worker's heartbeat file has been unchanged.
+
+    Uses the monotonic clock, because the file's mtime is subject to clock jumps.
+    """
 
     def __init__(self, path: Path) -> None:
         self.path = path

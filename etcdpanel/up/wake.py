@@ -1,4 +1,4 @@
-"""Sleep until something happens: a signal, a child's end, or the time given."""
+"""A wait that ends on a signal, a child's exit or a timeout."""
 
 import os
 import select
@@ -9,7 +9,7 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 class WakeupPipe:
-    """Turns signals into the end of a wait, so that nothing polls."""
+    """A pipe through which signals interrupt a wait, so that nothing has to poll."""
 
     def __init__(self) -> None:
         self.stop_requests = 0
@@ -19,7 +19,7 @@ class WakeupPipe:
         signal.set_wakeup_fd(self.writable, warn_on_full_buffer=False)
         for number in STOP_SIGNALS:
             signal.signal(number, self._count)
-        # Python wakes the pipe only for signals that have a handler.
+        # Python writes to the wakeup pipe only for signals that have a handler.
         signal.signal(signal.SIGCHLD, lambda *_: None)
 
     def _count(self, _number: int, _frame: FrameType | None) -> None:

@@ -48,8 +48,9 @@ RCODES = {
 
 @dataclass(kw_only=True)
 class NameServer:
-    """`records` and `behavior` may be changed while it runs. `asked` has each question as
-    (TYPE, name, "udp" or "tcp"), names in lower case without the last dot."""
+    """`records` and `behavior` may be changed while it runs. `asked` has each question
+    as (TYPE, name, "udp" or "tcp"), names in lower case without the last dot.
+    """
 
     domain: str
     address: str

@@ -1,4 +1,4 @@
-"""One's own account: password, language, theme and API tokens."""
+"""The user's own account page: password, language, theme and API tokens."""
 
 import re
 from datetime import timedelta

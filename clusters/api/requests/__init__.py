@@ -1,1 +1,1 @@
-"""What programs send: bodies and queries, every field of them."""
+"""Serializers for request bodies and query parameters."""

@@ -1,4 +1,4 @@
-"""Queries of several calls."""
+"""Query parameter serializers shared by several endpoints."""
 
 from rest_framework import serializers
 
@@ -14,7 +14,7 @@ class NoQuery(StrictSerializer):
 
 
 class PageQuery(StrictSerializer):
-    """Which page of a list."""
+    """Pagination parameters."""
 
     limit = serializers.IntegerField(
         default=PAGE_SIZE,

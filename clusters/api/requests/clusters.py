@@ -1,4 +1,4 @@
-"""What is asked of clusters."""
+"""Request serializers for clusters."""
 
 from typing import Any
 
@@ -132,7 +132,7 @@ class AcceptIdBody(StrictSerializer):
 
 
 class CreateQuery(StrictSerializer):
-    """How to create."""
+    """Parameters for creating a cluster."""
 
     dry_run = serializers.BooleanField(
         default=False, help_text="Return the plan and create nothing."
@@ -140,7 +140,7 @@ class CreateQuery(StrictSerializer):
 
 
 class DeleteQuery(StrictSerializer):
-    """The word that makes sure."""
+    """Confirmation and options for deleting a cluster."""
 
     confirm = serializers.CharField(
         default="",
@@ -163,7 +163,7 @@ class DeleteQuery(StrictSerializer):
 
 
 class ClusterListQuery(PageQuery):
-    """Which clusters."""
+    """Filters and pagination for the cluster list."""
 
     search = serializers.CharField(
         default="", allow_blank=True, max_length=40, help_text="Part of the name."

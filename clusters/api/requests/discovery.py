@@ -1,4 +1,4 @@
-"""What is asked of discovery: where members meet, stores and tokens."""
+"""Request serializers for discovery settings, stores and tokens."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -64,7 +64,7 @@ class StoreBody(StrictSerializer):
 
 
 def _mixed_field_errors(given: set[str]) -> Iterator[tuple[str, ErrorDetail]]:
-    """What does not go with the rest: a store is run by the panel or it is not."""
+    """Yield errors for fields that mix a managed store with an external one."""
     external = [name for name in _EXTERNAL if name in given]
     if not external:
         return
@@ -86,7 +86,7 @@ class StoreChangeBody(StrictSerializer):
 
 
 class StoreDeleteQuery(StrictSerializer):
-    """The word that makes sure."""
+    """Confirmation for deleting a discovery store."""
 
     confirm = serializers.CharField(
         default="",
@@ -97,7 +97,7 @@ class StoreDeleteQuery(StrictSerializer):
 
 
 class TokenListQuery(PageQuery):
-    """Which tokens."""
+    """Filters and pagination for the token list."""
 
     store = serializers.CharField(
         default="",
@@ -111,7 +111,7 @@ class TokenListQuery(PageQuery):
 
 
 class NewQuery(StrictSerializer):
-    """What the public service's call takes, and which store is to give the token."""
+    """The public discovery service's parameters, plus the store to use."""
 
     size = serializers.IntegerField(default=3, help_text="Number of members.")
     store = serializers.CharField(

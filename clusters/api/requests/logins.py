@@ -1,4 +1,4 @@
-"""What is asked of the panel's login to a cluster."""
+"""Request serializer for the panel's etcd credentials."""
 
 from clusters.api.fields import StrictCharField, StrictSerializer, StringListField
 

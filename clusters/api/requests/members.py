@@ -49,7 +49,7 @@ class ActBody(ReplaceBody):
 
 
 class ContainerBody(StrictSerializer):
-    """Other settings of the members' containers. Null: as if it had never been set."""
+    """Changes to the members' container settings. Null resets a setting."""
 
     image = StrictCharField(
         required=False,
@@ -77,7 +77,7 @@ class ContainerBody(StrictSerializer):
 
 
 def pop_container_settings(body: dict[str, Any]) -> dict[str, Any]:
-    """Take the settings of containers out of a body."""
+    """Remove the container settings from `body` and return them."""
     return {name: body.pop(name) for name in SETTINGS if name in body}
 
 

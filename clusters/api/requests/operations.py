@@ -1,4 +1,4 @@
-"""What is asked of operations and their logs."""
+"""Request serializers for operations and their logs."""
 
 from rest_framework import serializers
 
@@ -10,7 +10,7 @@ MAX_EVENT_PAGE_SIZE = 1000
 
 
 class OperationListQuery(PageQuery):
-    """Which operations."""
+    """Filters and pagination for the operation list."""
 
     cluster = serializers.CharField(
         default="",
@@ -30,7 +30,7 @@ class OperationListQuery(PageQuery):
 
 
 class RetryQuery(StrictSerializer):
-    """How an operation is retried."""
+    """Options for retrying an operation."""
 
     snapshot = serializers.BooleanField(
         default=True,
@@ -40,7 +40,7 @@ class RetryQuery(StrictSerializer):
 
 
 class EventsQuery(StrictSerializer):
-    """Which lines of the log."""
+    """The range of log lines to return."""
 
     after = serializers.IntegerField(
         default=0,

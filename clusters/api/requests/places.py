@@ -1,4 +1,4 @@
-"""What is asked of places that keep copies of snapshots."""
+"""Request serializers for backup destinations."""
 
 from typing import Any
 
@@ -34,7 +34,7 @@ class KeyBody(StrictSerializer):
 
 
 class SnapshotDeleteQuery(StrictSerializer):
-    """Warnings about the snapshot's copies that are accepted."""
+    """Accepted warnings about the snapshot's copies."""
 
     accept = serializers.CharField(
         default="",
@@ -45,7 +45,7 @@ class SnapshotDeleteQuery(StrictSerializer):
 
 
 class PlaceDeleteQuery(StrictSerializer):
-    """The word that makes sure."""
+    """Confirmation for removing a backup destination."""
 
     confirm = serializers.CharField(
         default="",

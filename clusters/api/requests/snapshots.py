@@ -1,4 +1,4 @@
-"""What is asked of snapshots."""
+"""Request serializers for snapshots, schedules, restore and recovery."""
 
 from rest_framework import serializers
 
@@ -24,7 +24,7 @@ _PORTS = (
 
 
 class SnapshotListQuery(PageQuery):
-    """Which page of the snapshots."""
+    """Pagination for the snapshot list."""
 
     before = serializers.UUIDField(
         required=False, help_text="The last snapshot on the previous page."
@@ -32,7 +32,7 @@ class SnapshotListQuery(PageQuery):
 
 
 class UploadQuery(StrictSerializer):
-    """What an uploaded snapshot is called."""
+    """The cluster name and accepted warnings for an uploaded snapshot."""
 
     name = StrictCharField(
         default="",
@@ -109,7 +109,9 @@ class RestoreBody(StrictSerializer):
     )
 
     def new_cluster_settings(self) -> RestoreSettings:
-        """SpecError if any is sent with `in_place`."""
+        """Return the new cluster's settings; raise SpecError if sent with
+        `in_place`.
+        """
         settings = RestoreSettings.from_values(self.validated_data)
         if self.validated_data["in_place"]:
             settings.refuse_in_place()

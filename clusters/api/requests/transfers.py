@@ -1,4 +1,4 @@
-"""What is asked of files: the form to leave in, and what to make of one."""
+"""Request serializers for cluster export and Compose import."""
 
 from rest_framework import serializers
 
@@ -10,7 +10,7 @@ from clusters.queries.imports import ImportView, read_import
 
 
 class ExportQuery(StrictSerializer):
-    """Which form."""
+    """The export format."""
 
     format = serializers.ChoiceField(
         choices=FORMATS,

@@ -1,4 +1,4 @@
-"""What programs receive: every field of every view, by name.
+"""Response serializers, which list every field of the query views by name.
 
-A field that a view gains is not shown here by itself; a test compares the two.
+A field added to a view is not exposed automatically; a test compares the two.
 """

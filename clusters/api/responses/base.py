@@ -1,4 +1,4 @@
-"""What every answer is."""
+"""Base response serializer and the error format."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -8,18 +8,16 @@ from rest_framework.serializers import BooleanField, CharField, DictField, Integ
 
 
 class Answer(serializers.Serializer[Any]):
-    """One view of `clusters.queries`."""
+    """Base serializer for a view dataclass of `clusters.queries`."""
 
 
 def serialize(serializer: type[Answer], view: object) -> dict[str, Any]:
-    """One view, as JSON has it."""
     return dict(serializer(view).data)
 
 
 def serialize_many(
     serializer: type[Answer], views: Iterable[object]
 ) -> list[dict[str, Any]]:
-    """Many views, as JSON has them."""
     return list(serializer(list(views), many=True).data)
 
 

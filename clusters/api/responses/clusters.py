@@ -1,4 +1,4 @@
-"""Clusters and their members."""
+"""Response serializers for clusters and their members."""
 
 from rest_framework.serializers import (
     BooleanField,

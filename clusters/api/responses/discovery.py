@@ -1,4 +1,4 @@
-"""Discovery stores, tokens, and which mode goes with which release."""
+"""Response serializers for discovery stores, tokens and bootstrap modes."""
 
 from rest_framework.serializers import (
     BooleanField,

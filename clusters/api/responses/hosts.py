@@ -1,4 +1,4 @@
-"""Places where members run."""
+"""Response serializers for hosts."""
 
 from rest_framework.serializers import (
     BooleanField,

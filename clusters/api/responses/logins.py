@@ -1,4 +1,4 @@
-"""What is told of the panel's login to a cluster."""
+"""Response serializer for the panel's etcd credentials."""
 
 from rest_framework.serializers import CharField
 

@@ -1,4 +1,4 @@
-"""Operations, their steps and their log."""
+"""Response serializers for operations, their steps and their logs."""
 
 from rest_framework.serializers import (
     BooleanField,

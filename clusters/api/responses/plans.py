@@ -1,4 +1,4 @@
-"""What would be made, and whether it can be."""
+"""Response serializers for dry runs and preflight checks."""
 
 from rest_framework.serializers import (
     BooleanField,
@@ -94,7 +94,7 @@ class LedgerAnswer(Answer):
 
 
 class ReplacementAnswer(Answer):
-    """What the replacement of a member would do. Nothing was changed."""
+    """The plan for replacing a member. Nothing was changed."""
 
     cluster = CharField()
     member = CharField()
@@ -125,7 +125,7 @@ class StretchAnswer(Answer):
 
 
 class MemberChangeAnswer(Answer):
-    """What a change of members would do. Nothing was changed."""
+    """The plan for a change to the members. Nothing was changed."""
 
     cluster = CharField()
     kind = CharField(

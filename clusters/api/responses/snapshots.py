@@ -1,4 +1,4 @@
-"""Snapshots: copies of all that a cluster holds."""
+"""Response serializers for snapshots, backup destinations and schedules."""
 
 from rest_framework.serializers import (
     BooleanField,

@@ -1,4 +1,4 @@
-"""Clusters to files, and from files."""
+"""Response serializers for cluster export and Compose import."""
 
 from rest_framework.serializers import (
     BooleanField,
@@ -27,7 +27,7 @@ class ImportLineAnswer(Answer):
 
 
 class ImportAnswer(Answer):
-    """What was understood of a file."""
+    """The result of reading a Compose file."""
 
     understood = ImportLineAnswer(many=True)
     changed = ImportLineAnswer(many=True, help_text="Differences from the file.")

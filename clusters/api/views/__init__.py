@@ -1,1 +1,1 @@
-"""One action or query a call, a module a noun."""
+"""API views: one module per resource, one action or query per endpoint."""

@@ -1,4 +1,4 @@
-"""What all changes share: the key that makes twice once, and the answer."""
+"""Shared parts of endpoints that change a cluster: idempotency key and 202."""
 
 from typing import Any
 
@@ -35,7 +35,7 @@ def idempotency_key(request: Request) -> str:
 
 
 def accepted_response(operation: Operation) -> Response:
-    """The answer to a change: what will carry it out, and where to watch it."""
+    """Return a 202 response with the operation's ID and URL."""
     body = {
         "operation": str(operation.pk),
         "cluster": operation.cluster_name,
@@ -46,11 +46,11 @@ def accepted_response(operation: Operation) -> Response:
 
 
 class ClusterApiView(ApiView):
-    """What has a cluster's name in its address."""
+    """Base view for URLs that contain a cluster name."""
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
-        if not is_dns_label(kwargs["name"]):  # never reaches the database
+        if not is_dns_label(kwargs["name"]):  # reject without a query
             raise NotFoundError(
                 say("There is no such cluster."), code="no_such_cluster"
             )

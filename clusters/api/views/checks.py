@@ -1,4 +1,4 @@
-"""Looks outside before anything is decided."""
+"""API view for preflight checks."""
 
 import uuid
 
@@ -14,7 +14,7 @@ from clusters.api.responses.plans import CheckAnswer
 
 
 class Check(ApiView):
-    """A look outside before anything is decided."""
+    """The result of the host checks started by a dry run."""
 
     @extend_schema(
         operation_id="show_check",

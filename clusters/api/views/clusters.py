@@ -1,4 +1,4 @@
-"""Clusters and their members."""
+"""API views to list, create, show, change and delete clusters."""
 
 from django.urls import reverse
 from drf_spectacular.utils import (
@@ -142,7 +142,7 @@ class Cluster(ClusterApiView):
 
 
 class Space(ClusterApiView):
-    """The database of one cluster."""
+    """The database usage of one cluster."""
 
     @extend_schema(
         operation_id="show_space",
@@ -155,7 +155,7 @@ class Space(ClusterApiView):
 
 
 class Adopt(ClusterApiView):
-    """The running members of a cluster whose definition is outdated."""
+    """Update an outdated definition from the running members."""
 
     @extend_schema(
         operation_id="adopt_members",
@@ -178,7 +178,7 @@ class Adopt(ClusterApiView):
 
 
 class AcceptId(ClusterApiView):
-    """Another cluster ID, or older data, than what is known."""
+    """Accept a changed cluster ID, or data older than previously observed."""
 
     @extend_schema(
         operation_id="accept_cluster_id",

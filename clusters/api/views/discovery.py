@@ -1,4 +1,4 @@
-"""Discovery tokens, and which bootstrap mode goes with which release."""
+"""API views for discovery tokens and bootstrap modes."""
 
 import uuid
 
@@ -86,7 +86,7 @@ class Token(ApiView):
 
 
 class Revoke(ApiView):
-    """The end of a token that nobody used."""
+    """Revoke an unused token."""
 
     @extend_schema(
         operation_id="revoke_discovery_token",
@@ -101,7 +101,7 @@ class Revoke(ApiView):
 
 
 class Modes(ApiView):
-    """What goes with what."""
+    """The bootstrap modes that each etcd minor version supports."""
 
     @extend_schema(
         operation_id="list_modes",

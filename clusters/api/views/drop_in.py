@@ -1,4 +1,4 @@
-"""The call of the public discovery service, answered from a store of one's own."""
+"""The `/new` endpoint: a drop-in replacement for the public discovery service."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -39,7 +39,7 @@ _TEXT = (
 
 
 class PlainRenderer(BaseRenderer):
-    """Words as they are."""
+    """Renders data as plain text."""
 
     media_type = PLAIN_TEXT
     format = "txt"
@@ -50,7 +50,7 @@ class PlainRenderer(BaseRenderer):
 
 
 class PlainTextNegotiation(BaseContentNegotiation):
-    """The public service answers text to whoever asks, so this does."""
+    """Always selects plain text, as the public discovery service does."""
 
     def select_renderer(self, _: Request, renderers: Any, *__: Any) -> Any:
         return renderers[0], renderers[0].media_type
@@ -61,9 +61,9 @@ class PlainTextNegotiation(BaseContentNegotiation):
 
 
 class NewDiscoveryUrl(ApiView):
-    """A discovery URL for whoever starts members by hand or by script."""
+    """Create a discovery URL for members started by hand or by script."""
 
-    permission_classes = ()  # a store may give tokens to anybody
+    permission_classes = ()  # a store may allow anonymous access
     parser_classes = (FormParser,)
     renderer_classes = (PlainRenderer,)
     problem_renderer = PlainRenderer
@@ -72,8 +72,11 @@ class NewDiscoveryUrl(ApiView):
     schema = PlainSchema()
 
     def get_authenticators(self) -> list[BaseAuthentication]:
-        """A GET makes a token here, and a page of strangers can have a browser send
-        one with its cookie. So a session counts only where its CSRF token does."""
+        """Accept sessions only for methods with CSRF protection.
+
+        A GET creates a token here, and another site can make a browser send one with
+        its cookie.
+        """
         found: list[BaseAuthentication] = [BearerAuthentication()]
         if getattr(self.request, "method", "") != "GET":
             found.append(SessionAuthentication())
@@ -101,12 +104,12 @@ class NewDiscoveryUrl(ApiView):
         responses={(200, PLAIN_TEXT): TOKEN},
     )
     def put(self, request: Request) -> Response:
-        form: Any = request.data  # what the parser makes of it
+        form: Any = request.data  # the parsed form body
         given = {name: form[name] for name in form}
         return self._new(request, {**request.query_params.dict(), **given})
 
     def handle_exception(self, exc: Exception) -> Response:
-        """A sentence and what to do, like everything here without any dress."""
+        """Return the error and its advice as plain text."""
         response = super().handle_exception(exc)
         parts = filter(None, [response.data["detail"], response.data["advice"]])
         response.data = " ".join(parts) + "\n"
@@ -134,11 +137,11 @@ class NewDiscoveryUrl(ApiView):
 
 @extend_schema(exclude=True)
 class NewDiscoveryUrlAlias(NewDiscoveryUrl):
-    """The same at its other addresses."""
+    """The same view at its other URLs, excluded from the schema."""
 
 
 def _stores_available_to(user: User | None) -> list[StoreRow]:
-    """The stores that give tokens to this user, or to anybody."""
+    """Return the stores that issue tokens to this user, or to anonymous callers."""
     stores = [
         store
         for store in queries.store_list()
@@ -159,7 +162,7 @@ def _stores_available_to(user: User | None) -> list[StoreRow]:
 
 
 def _validate_store_name(stores: list[StoreRow], name: str) -> str:
-    """The store that was named, if it is one of these."""
+    """Return `name`; raise if it is not in `stores` or there are no stores."""
     if name and name not in {store.name for store in stores}:
         message = _(
             "There is no v2 discovery store of this name that gives you tokens."
@@ -171,7 +174,7 @@ def _validate_store_name(stores: list[StoreRow], name: str) -> str:
 
 
 class NoStoreError(exceptions.APIException):
-    """Nothing that gives tokens is there yet."""
+    """The panel runs no store that can issue tokens."""
 
     status_code = 503
     default_detail = _("This panel runs no v2 discovery store yet. Create one first.")

@@ -1,4 +1,4 @@
-"""Places where members run."""
+"""API views for hosts."""
 
 from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework.request import Request
@@ -13,7 +13,7 @@ from clusters.api.schema import page_serializer
 
 
 class Hosts(ApiView):
-    """Places where members run."""
+    """All hosts."""
 
     @extend_schema(
         operation_id="list_hosts",
@@ -27,7 +27,7 @@ class Hosts(ApiView):
 
 
 class AcceptEngine(ApiView):
-    """Another Docker engine at the address of a host."""
+    """Accept a different Docker engine at a host's address."""
 
     @extend_schema(
         operation_id="accept_engine",

@@ -1,4 +1,4 @@
-"""The panel's login to a cluster that has authentication on."""
+"""API view for the panel's credentials for a cluster with authentication on."""
 
 from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework import status
@@ -15,7 +15,7 @@ from clusters.api.views.changes import ClusterApiView
 
 
 class ClusterCredentials(ClusterApiView):
-    """The login, of which the password is only ever written."""
+    """The panel's etcd credentials. The password is write-only."""
 
     http_method_names = ("get", "head", "put", "delete")
 

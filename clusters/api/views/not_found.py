@@ -1,4 +1,4 @@
-"""Every address at which there is nothing."""
+"""Catch-all API view for unknown URLs."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from clusters.api.base import ApiView
 
 @extend_schema(exclude=True)
 class NotFoundView(ApiView):
-    """Every other address."""
+    """Responds with 404 to every request."""
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)

@@ -1,4 +1,4 @@
-"""Operations: how far they are, their end, and the same again."""
+"""API views to list, show and control operations."""
 
 import uuid
 
@@ -48,7 +48,7 @@ class Operations(ApiView):
 
 
 class OneOperation(ApiView):
-    """One operation and how far it is."""
+    """One operation and its progress."""
 
     @extend_schema(
         operation_id="show_operation",
@@ -62,7 +62,7 @@ class OneOperation(ApiView):
 
 
 class Cancel(ApiView):
-    """The end of an operation, at its next step."""
+    """Cancel an operation at its next step."""
 
     @extend_schema(
         operation_id="cancel_operation",
@@ -78,7 +78,7 @@ class Cancel(ApiView):
 
 
 class Pause(ApiView):
-    """A stop before the next member."""
+    """Pause an operation before the next member."""
 
     @extend_schema(
         operation_id="pause_operation",
@@ -97,7 +97,7 @@ class Pause(ApiView):
 
 
 class Resume(ApiView):
-    """The end of a pause."""
+    """Resume a paused operation."""
 
     @extend_schema(
         operation_id="resume_operation",
@@ -114,7 +114,7 @@ class Resume(ApiView):
 
 
 class RollBackMember(ApiView):
-    """One member as it was."""
+    """Roll back the most recently changed member of a paused operation."""
 
     @extend_schema(
         operation_id="roll_back_member",
@@ -132,7 +132,7 @@ class RollBackMember(ApiView):
 
 
 class Dismiss(ApiView):
-    """A failure that people know of, off the first page."""
+    """Dismiss a failed operation from the overview page."""
 
     @extend_schema(
         operation_id="dismiss_operation",
@@ -149,7 +149,7 @@ class Dismiss(ApiView):
 
 
 class Retry(ApiView):
-    """The same again, as a new operation."""
+    """Retry an operation as a new one."""
 
     @extend_schema(
         operation_id="retry_operation",

@@ -1,4 +1,4 @@
-"""Places that keep copies of snapshots."""
+"""API views for backup destinations."""
 
 import uuid
 from typing import Any
@@ -20,7 +20,7 @@ from clusters.api.throttles import CheckThrottle
 
 
 class Destinations(ApiView):
-    """All of them."""
+    """All backup destinations."""
 
     @extend_schema(
         operation_id="list_destinations",
@@ -55,7 +55,7 @@ class Destinations(ApiView):
 
 
 class DestinationDetail(ApiView):
-    """One place."""
+    """One backup destination."""
 
     @extend_schema(
         operation_id="show_destination",
@@ -92,7 +92,7 @@ class DestinationDetail(ApiView):
 
 
 class SyncDestination(ApiView):
-    """A new look at a place."""
+    """Open a destination again and list its contents."""
 
     def get_throttles(self) -> list[Any]:
         return [CheckThrottle()]
@@ -117,7 +117,7 @@ class SyncDestination(ApiView):
 
 
 class Fetch(ApiView):
-    """A snapshot that comes back from another place."""
+    """Copy a snapshot from a destination to the panel's disk."""
 
     @extend_schema(
         operation_id="fetch_snapshot",

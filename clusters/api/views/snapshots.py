@@ -1,4 +1,4 @@
-"""Snapshots: take, list, keep, download and delete them."""
+"""API views for snapshots, their schedule, restore and recovery."""
 
 import asyncio
 import uuid
@@ -82,7 +82,7 @@ class ClusterSnapshots(ClusterApiView):
 
 
 class Schedule(ClusterApiView):
-    """When snapshots of a cluster are taken by themselves."""
+    """A cluster's snapshot schedule and retention."""
 
     @extend_schema(
         operation_id="show_snapshot_schedule",
@@ -160,7 +160,7 @@ class Snapshot(ApiView):
 
 
 class Verify(ApiView):
-    """A snapshot that is tried."""
+    """Verify a snapshot by a test restore."""
 
     @extend_schema(
         operation_id="verify_snapshot",
@@ -178,7 +178,7 @@ class Verify(ApiView):
 
 
 class Restore(ApiView):
-    """A snapshot that a cluster begins with, or goes back to."""
+    """Restore a snapshot, as a new cluster or in place."""
 
     @extend_schema(
         operation_id="restore_snapshot",
@@ -211,7 +211,7 @@ class Restore(ApiView):
 
 
 class UndoRestore(ClusterApiView):
-    """A cluster that returns to what it held before a restore."""
+    """Return a cluster to its pre-restore data."""
 
     @extend_schema(
         operation_id="undo_restore",
@@ -231,7 +231,7 @@ class UndoRestore(ClusterApiView):
 
 
 class Recover(ClusterApiView):
-    """A cluster that has lost its majority."""
+    """Recover a cluster that has permanently lost its quorum."""
 
     @extend_schema(
         operation_id="recover_cluster",
@@ -253,7 +253,7 @@ class Recover(ClusterApiView):
 
 
 class Download(ApiView):
-    """The file of a snapshot, as etcdutl restores it."""
+    """Download a snapshot file for `etcdutl snapshot restore`."""
 
     renderer_classes = (*ApiView.renderer_classes, FileRenderer)
     content_negotiation_class = JsonOrFile
@@ -283,7 +283,7 @@ class Download(ApiView):
 
 
 async def _read_chunks(found: SnapshotFile) -> AsyncIterator[bytes]:
-    """Piece by piece: Django would read an ordinary iterator to its end first."""
+    """Yield chunks asynchronously; Django would buffer a sync iterator in full."""
     with await asyncio.to_thread(found.path.open, "rb") as file:
         while chunk := await asyncio.to_thread(file.read, _CHUNK_BYTES):
             yield chunk

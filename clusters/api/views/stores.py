@@ -1,4 +1,4 @@
-"""Discovery stores: run by the panel, or there already."""
+"""API views for managed and external discovery stores."""
 
 from typing import Any
 
@@ -73,16 +73,16 @@ class Stores(ApiView):
 
 
 class StoreApiView(ApiView):
-    """What has a store's name in its address."""
+    """Base view for URLs that contain a store name."""
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
-        if not is_dns_label(kwargs["name"]):  # never reaches the database
+        if not is_dns_label(kwargs["name"]):  # reject without a query
             text = say("There is no such discovery store.")
             raise NotFoundError(text, code="no_such_store")
 
     def serialize_store(self, name: str) -> dict[str, Any]:
-        """The store as far as who asks may see it."""
+        """Serialize the store, omitting what the user may not see."""
         found = visible_store(queries.store_page(name), self.request.user)
         return serialize(StoreAnswer, found)
 
@@ -137,7 +137,7 @@ class Store(StoreApiView):
 
 
 class CheckStore(StoreApiView):
-    """A new look at a store."""
+    """Check a store again."""
 
     def get_throttles(self) -> list[Any]:
         return [CheckThrottle()]

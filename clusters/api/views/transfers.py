@@ -1,4 +1,4 @@
-"""Clusters to files, to leave with; and from files, to begin with."""
+"""API views for cluster export and Compose import."""
 
 import io
 import zipfile
@@ -43,12 +43,12 @@ from clusters.queries.imports import ImportView
 
 ZIP = "application/zip"
 _FILE = OpenApiResponse(OpenApiTypes.STR, "The file.")
-# A store is asked for at an address of its own.
+# Only stores use these fields, and stores have their own endpoint.
 _STORE_ONLY_FIELDS = ("serves", "volume")
 
 
 class FileRenderer(BaseRenderer):
-    """Stands for a download."""
+    """Placeholder that lets content negotiation select a file download."""
 
     media_type = "*/*"
     format = "file"
@@ -58,7 +58,7 @@ class FileRenderer(BaseRenderer):
 
 
 class JsonOrFile(BaseContentNegotiation):
-    """JSON for whoever names it; a file for everybody else."""
+    """Selects JSON if the Accept header names it, otherwise a file."""
 
     def select_renderer(self, request: Request, renderers: Any, *_: Any) -> Any:
         is_named = JSONRenderer.media_type in request.headers.get("Accept", "")
@@ -101,7 +101,7 @@ class Export(ClusterApiView):
 
 
 class Import(ApiView):
-    """A cluster from a Compose file."""
+    """Create a cluster from a Compose file."""
 
     @extend_schema(
         operation_id="import_cluster",
@@ -127,7 +127,7 @@ class Import(ApiView):
         )
 
     def _dry_run(self, view: ImportView, accept: tuple[str, ...]) -> dict[str, Any]:
-        """Everything that was understood, also when it can not be created so."""
+        """Return the import result, even if the cluster cannot be created from it."""
         problems, preview, cluster_request = view.problems, None, view.request
         if cluster_request is not None:
             cluster_request = replace(
@@ -177,6 +177,6 @@ def _zip_files(exported: Exported) -> bytes:
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
         for file, text in exported.files:
-            # Without the time, so that the same cluster gives the same bytes.
+            # No timestamp, so that the same cluster gives the same bytes.
             archive.writestr(zipfile.ZipInfo(file), text)
     return buffer.getvalue()

@@ -1,4 +1,4 @@
-"""A snapshot that was made elsewhere comes as the body of a request."""
+"""API view to upload a snapshot file as the request body."""
 
 from collections.abc import Mapping
 from typing import IO, Any
@@ -21,8 +21,10 @@ _CHUNK_BYTES = 1 << 18
 
 
 class PassthroughParser(BaseParser):
-    """Whatever the body is called, the view reads it: curl calls all that it sends a
-    form."""
+    """Accepts any content type and leaves the body for the view to read.
+
+    curl labels every body as a form by default.
+    """
 
     media_type = "*/*"
 
@@ -36,7 +38,7 @@ class PassthroughParser(BaseParser):
 
 
 class Snapshots(snapshots.Snapshots):
-    """All of them, and the way in for one more."""
+    """The snapshot list, extended with upload."""
 
     parser_classes = (PassthroughParser,)
 

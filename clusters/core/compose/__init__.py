@@ -1,1 +1,1 @@
-"""Compose files of etcd services: what they say, and a cluster written as one."""
+"""Import and export of Docker Compose files with etcd services."""

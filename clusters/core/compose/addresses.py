@@ -1,4 +1,4 @@
-"""Where the members will be found, compared with what the file says of them."""
+"""Member URLs and aliases after an import, compared with those in the file."""
 
 from collections.abc import Mapping, Sequence
 
@@ -26,8 +26,10 @@ def note_addresses(
     ports: Ports,
     notes: ImportNotes,
 ) -> None:
-    """Identities come from peer URLs, and clients are told of client URLs: say where
-    these will not be the file's."""
+    """Note where the peer and client URLs will differ from the file's.
+
+    Member IDs derive from peer URLs, and client URLs are advertised to clients.
+    """
     for index, peer in enumerate(members):
         service = peer.service
         host = host_name(peer, bootstrap)
@@ -52,7 +54,7 @@ def note_addresses(
 
 
 def host_name(peer: Peer, bootstrap: BootstrapSettings) -> str:
-    """By which the others find it on their network."""
+    """Return the host name by which the other members reach this one."""
     if bootstrap.mode == BootstrapMode.DNS_SRV:
         return f"{peer.name}.{bootstrap.discovery.domain}"
     return peer.name
@@ -65,7 +67,7 @@ def read_aliases(
     bodies: Bodies,
     notes: ImportNotes,
 ) -> dict[str, tuple[str, ...]]:
-    """The names that programs know a member by, beside its own."""
+    """Return each member's additional host names from the file."""
     if not notes.capabilities.networks:
         return {}
     found = {}
@@ -94,7 +96,7 @@ def read_aliases(
 
 
 def _link_aliases(service: str, bodies: Bodies) -> set[str]:
-    """What others call it by a link: `etcd:db`."""
+    """Return the aliases that links such as `etcd:db` give to the service."""
     links = [body.get("links") for body in bodies.values()]
     written = [str(link) for each in links if isinstance(each, list) for link in each]
     pairs = [link.partition(":") for link in written]
@@ -133,7 +135,7 @@ def _port_at(ports: Sequence[int], index: int) -> int:
 def _url(
     host: str, inside: int, ports: Ports, published: int, notes: ImportNotes
 ) -> Text | str:
-    """In a container by its name; a process by the address and port of its machine."""
+    """Return a member's URL: by name in a container, by address for a process."""
     if notes.capabilities.networks:
         return f"http://{host}:{inside}"
     address = LOOPBACK if ports.bind_address == ANY_ADDRESS else ports.bind_address

@@ -1,4 +1,4 @@
-"""The programs beside etcd in a Compose file: how they go on reaching the cluster."""
+"""Advice on how a Compose file's other services reach the imported cluster."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,8 +22,10 @@ _DEPENDENCY_KEYS = ("depends_on", "links")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClientService:
-    """A service that asks the cluster and is not on its network yet; `networks` are the
-    keys of those that it is on."""
+    """A client service that must join the cluster's network.
+
+    `networks` are the keys of the networks it is already on.
+    """
 
     name: str
     networks: tuple[str, ...]
@@ -35,7 +37,7 @@ def note_left_out(others: Iterable[str], notes: ImportNotes) -> None:
 
 
 class ClientServices:
-    """The other services of one file, beside the cluster that it becomes."""
+    """The non-etcd services of a file, related to the imported cluster."""
 
     def __init__(
         self,
@@ -54,7 +56,7 @@ class ClientServices:
     def read(
         self, others: Mapping[str, Mapping[str, object]]
     ) -> tuple[ClientService, ...]:
-        """Say of each service how it goes on; those that have to join the network."""
+        """Add a note for each service; return those that must join the network."""
         return tuple(
             ClientService(name=name, networks=service_network_keys(body))
             for name, body in others.items()
@@ -84,7 +86,7 @@ class ClientServices:
         return must_join
 
     def _shares_network(self, body: Mapping[str, object]) -> bool:
-        """Whether it has a network in common with a member, and so may ask it."""
+        """Return whether the service shares a network with a member."""
         if body.get("network_mode"):
             return False
         own = {
@@ -95,7 +97,7 @@ class ClientServices:
         return any(own & {*(n.existing + n.own or (DEFAULT,))} for n in member_networks)
 
     def _shared_network_advice(self, body: Mapping[str, object]) -> Text | None:
-        """For a service that was in the network of a member's own container."""
+        """Return advice for a service that used a member's network namespace."""
         kind, _, name = str(body.get("network_mode") or "").partition(":")
         peer = self.finder.owner(name) if kind in {"service", "container"} else None
         if peer is None or not self.notes.capabilities.containers:
@@ -110,7 +112,7 @@ class ClientServices:
     def _connection_advice(
         self, body: Mapping[str, object], reference: MemberReference
     ) -> tuple[Text, bool]:
-        """How it reaches the cluster, and whether it has to join the network for it."""
+        """Return how the service connects, and whether it must join the network."""
         advice, must_join = self._direct_advice(body, reference)
         if reference.is_certain:
             return advice, must_join
@@ -146,13 +148,15 @@ class ClientServices:
         return text, True
 
     def _reachable_name(self, reference: MemberReference) -> str:
-        """The name that it knows, when the member still has it."""
+        """Return the name the client uses if it is still an alias, else the
+        member's.
+        """
         aliases = self.request.member_aliases.get(reference.peer.name, ())
         has_alias = reference.name.lower() in {alias.lower() for alias in aliases}
         return reference.name if has_alias else reference.peer.name
 
     def _published_url(self, peer: Peer) -> Text | str:
-        """Where the host finds the member."""
+        """Return the URL at which the host reaches the member."""
         address = self.request.bind_address
         address = LOOPBACK if address == ANY_ADDRESS else address
         ports = self.request.client_ports
@@ -174,7 +178,7 @@ class ClientServices:
         self.notes.note_changed(name, "", text)
 
     def _note_dependencies(self, name: str, body: Mapping[str, object]) -> None:
-        """Compose starts no service that waits for one that is gone."""
+        """Note dependencies on members: Compose fails on a missing service."""
         members = {peer.service.name for peer in self.members}
         for key in _DEPENDENCY_KEYS:
             written = body.get(key)

@@ -1,4 +1,4 @@
-"""Whom of the members another service of a Compose file asks, as far as it says."""
+"""Detection of the member that another Compose service connects to."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -9,7 +9,7 @@ from clusters.core.compose.variables import interpolate
 from clusters.core.compose.volumes import is_file, parse_mount
 from clusters.core.compose.wishes import published_client_port
 
-# Where a service says whom it asks.
+# Keys in which a service may name a member.
 _REFERENCE_KEYS = (
     "environment",
     "command",
@@ -19,7 +19,7 @@ _REFERENCE_KEYS = (
     "links",
 )
 _EXTERNAL_CONFIG_KEYS = ("build", "env_file", "configs")
-# A whole name, and its port: `etcd` is none of `my-etcd` and of `etcd.example.test`.
+# A full name and its port: `etcd` matches neither `my-etcd` nor `etcd.example.test`.
 _NAME = re.compile(
     r"(?<![\w.-])(?P<name>[\w.-]*\w)(?![\w-])(?::(?P<port>\d{1,5})(?!\d))?"
 )
@@ -29,9 +29,9 @@ _DOCKER_HOST = re.compile(r"host\.docker\.internal:(?P<port>\d{1,5})(?!\d)")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MemberReference:
-    """The member, the name by which it is found, and the port that is named.
+    """A reference to a member, with the host name and port used.
 
-    `is_certain`: the file says that it is asked.
+    `is_certain` is false if the reference is only a guess.
     """
 
     peer: Peer
@@ -41,13 +41,13 @@ class MemberReference:
 
 
 class ReferenceFinder:
-    """The members of one file by all their names, and by their ports on the host."""
+    """Index of a file's members by all their names and published ports."""
 
     def __init__(
         self, members: Sequence[Peer], aliases: Mapping[str, Sequence[str]]
     ) -> None:
         self._first = members[0]
-        # Names of DNS have no case.
+        # DNS names are case-insensitive.
         self._owners = {
             name.lower(): peer
             for peer in reversed(members)
@@ -61,7 +61,7 @@ class ReferenceFinder:
         return self._owners.get(name.lower())
 
     def find(self, body: Mapping[str, object]) -> MemberReference | None:
-        """The first one that it names, better with a port than without."""
+        """Return the first member the service names, preferring one with a port."""
         strings = [
             interpolate(word).text
             for key in _REFERENCE_KEYS
@@ -81,12 +81,12 @@ class ReferenceFinder:
         for endpoint in (found for word in strings for found in pattern.finditer(word)):
             if owner := self._published.get(endpoint["port"]):
                 return MemberReference(peer=owner, name=owner.service.name)
-        if "etcd" in str(body.get("image")):  # a browser of keys is told in its window
+        if "etcd" in str(body.get("image")):  # a key browser is configured in its UI
             return MemberReference(peer=self._first, name=self._first.service.name)
         return None
 
     def guess(self, body: Mapping[str, object]) -> MemberReference | None:
-        """For one that may say it elsewhere: in its own program, or in a file."""
+        """Guess a member for a service configured in its own code or in a file."""
         volumes = body.get("volumes")
         mounted = volumes if isinstance(volumes, list) else ()
         files = [entry for entry in mounted if is_file(parse_mount(entry)[1])]
@@ -97,7 +97,7 @@ class ReferenceFinder:
 
 
 def _strings(written: object) -> Iterator[str]:
-    """Every text in a value, names of keys too."""
+    """Yield every string in a value, including mapping keys."""
     match written:
         case None:
             return

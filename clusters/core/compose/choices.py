@@ -1,4 +1,4 @@
-"""Options that members of a Compose file set, and settings that are not taken."""
+"""Import of etcd options from a Compose file, and notes on unsupported ones."""
 
 from collections.abc import Sequence
 
@@ -13,7 +13,7 @@ from clusters.core.text import say
 
 _DATA_DIR = "/var/lib/etcd"
 
-# Read elsewhere, or without effect on what the members are.
+# Settings that are handled elsewhere or do not affect the members.
 _HANDLED = frozenset(
     {
         "advertise_client_urls",
@@ -53,7 +53,7 @@ _URLS = (
 def read_options(
     members: Sequence[Peer], notes: ImportNotes
 ) -> dict[str, str | int | bool]:
-    """The options that the panel knows; where members differ, the first one's."""
+    """Return the supported options; the first member's value wins a conflict."""
     options: dict[str, str | int | bool] = {}
     for peer in members:
         for name, written in peer.service.settings.values.items():
@@ -79,7 +79,7 @@ def read_options(
 
 
 def check_settings(service: Service, notes: ImportNotes) -> None:
-    """Say of every other setting what becomes of it."""
+    """Add a note or a problem for each setting that is not imported."""
     settings = service.settings
     _reject_tls(service, notes)
     for name, value in settings.values.items():
@@ -108,7 +108,7 @@ def check_settings(service: Service, notes: ImportNotes) -> None:
 
 
 def _reject_tls(service: Service, notes: ImportNotes) -> None:
-    """One problem for all TLS settings of a service."""
+    """Report all TLS settings of a service as one problem."""
     settings = service.settings.values.items()
     if keys := [_key(service, n) for n, value in settings if _is_tls(n, value)]:
         text = say(
@@ -120,7 +120,10 @@ def _reject_tls(service: Service, notes: ImportNotes) -> None:
 
 
 def _joins_existing(state: str) -> bool:
-    """A variable that has no value yet is named where it stands, and once."""
+    """Return whether the state joins an existing cluster.
+
+    An unset variable does not count: it is reported once, where it is used.
+    """
     return state not in {"", "new"} and not interpolate(state).missing
 
 
@@ -145,7 +148,7 @@ def _is_tls(name: str, value: str) -> bool:
 
 
 def _check_data_dir_and_urls(service: Service, notes: ImportNotes) -> None:
-    """Where it keeps data and listens is the same for every member of the panel."""
+    """Note a data directory or listen URLs that differ from the panel's fixed ones."""
     if not notes.capabilities.containers:
         return
     data_dir = service.settings.get("data_dir", _DATA_DIR)

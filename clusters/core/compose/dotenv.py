@@ -1,6 +1,6 @@
-"""The `.env` that lies beside a Compose file, read as Docker Compose reads it.
+"""Parser for the `.env` file next to a Compose file, following Docker Compose.
 
-Passwords of other programs stand in it: no sentence repeats what is written there.
+The file may hold other programs' passwords, so no message quotes its content.
 """
 
 import re
@@ -33,12 +33,12 @@ _CONTROLS = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
 
 
 def read_env_file(text: str) -> dict[str, str]:
-    """Its variables; SpecError names the line that is none."""
+    """Parse the variables; raise SpecError with the number of an invalid line."""
     return _Reader(normalize_text(text)).read()
 
 
 def write_env_file(values: Mapping[str, str]) -> str:
-    """Lines that are read as these values again."""
+    """Format variables so that `read_env_file` returns them unchanged."""
     return "".join(f"{name}={_quote_value(value)}\n" for name, value in values.items())
 
 
@@ -49,7 +49,7 @@ def _quote_value(value: str) -> str:
 
 
 class _Reader:
-    """Goes through the text once; later lines know the variables before them."""
+    """Single-pass parser in which later lines can use earlier variables."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -63,7 +63,7 @@ class _Reader:
         ):
             start = self.position
             name, has_value = self._name(start)
-            # Without a value it would come from the shell, which is not here.
+            # A name without a value would come from the shell, which is unavailable.
             if has_value:
                 self.known[name] = self._value(start)
         return self.known
@@ -103,7 +103,7 @@ class _Reader:
         return value
 
     def _expanded(self, start: int, value: str) -> str:
-        """A variable that nobody set is empty, as in a shell; what is none stays."""
+        """Expand variables. Unset ones are empty; invalid syntax is left unchanged."""
         if "$" not in value:
             return value
         try:
@@ -125,7 +125,7 @@ class _Reader:
 
 
 def _unescape(escape: re.Match[str]) -> str:
-    """A dollar stays one: the search for variables comes after."""
+    """Resolve an escape sequence. A dollar becomes `$$` for later interpolation."""
     written = escape[1]
     if written == "$":
         return "$$"

@@ -1,4 +1,4 @@
-"""Put the values of a `.env` into the services that run etcd, and into no other."""
+"""Substitution of `.env` values into the etcd services of a Compose file only."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,8 +14,8 @@ from clusters.core.compose.variables import BoundedLookup, substitute_known
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 
-# What the panel reads of a service beside its environment; labels and the like keep
-# their variables.
+# Keys that are interpolated besides `environment`; labels and the like keep their
+# variables.
 _INTERPOLATED_KEYS = frozenset(
     {
         "command",
@@ -38,7 +38,7 @@ _INTERPOLATED_KEYS = frozenset(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ResolvedDocument:
-    """A document with its values, and the variables that were needed for it."""
+    """A document with variables substituted, and the variables that were used."""
 
     document: Mapping[str, object]
     used: Mapping[str, str]
@@ -47,9 +47,9 @@ class ResolvedDocument:
 def apply_env_values(
     document: Mapping[str, object], values: Mapping[str, str], repository: str = ""
 ) -> ResolvedDocument:
-    """Fill what etcd's services ask for; no other value is in the answer."""
+    """Substitute the variables of etcd services; no other value is returned."""
     services = read_services(document, ImportNotes()) if values else {}
-    if not services:  # whoever reads the document says what is wrong with it
+    if not services:  # invalid documents are reported by the importer
         return ResolvedDocument(document=document, used={})
     lookup = BoundedLookup(values, MAX_TOTAL_LENGTH)
     try:
@@ -101,7 +101,7 @@ def _resolve_document(
 def _with_extends_relatives(
     etcd_names: set[str], bodies: Mapping[str, Mapping[str, object]]
 ) -> set[str]:
-    """With `extends` a service says only a part of what it is."""
+    """Add the services that are linked to these by `extends`."""
     pairs = [
         {name, base}
         for name, body in bodies.items()
@@ -120,15 +120,17 @@ def _base(body: Mapping[str, object]) -> str:
 
 
 class _Interpolator:
-    """Fills one part of a document and remembers which variables it needed."""
+    """Interpolates one part of a document and records the variables it used."""
 
     def __init__(self, lookup: BoundedLookup) -> None:
         self._all = lookup
         self.used: dict[str, str] = {}
 
     def interpolate_service(self, body: Mapping[str, object]) -> Mapping[str, object]:
-        """What a service says itself. By that it is known: one `.env` is often handed
-        to all of them."""
+        """Interpolate the service's own keys, without its `env_file`.
+
+        Only these identify an etcd service, since all services often share one `.env`.
+        """
         filled: dict[str, object] = {
             key: self.value(written) if key in _INTERPOLATED_KEYS else written
             for key, written in body.items()
@@ -138,7 +140,7 @@ class _Interpolator:
         return filled
 
     def with_env_file(self, body: Mapping[str, object]) -> Mapping[str, object]:
-        """The same with the settings of the file, when the service names it."""
+        """Add the etcd settings from `.env` if the service lists it in `env_file`."""
         filled = dict(body)
         listed = body.get("env_file")
         files = listed if isinstance(listed, list) else [listed]
@@ -150,7 +152,7 @@ class _Interpolator:
         return {key: raw for key, raw in filled.items() if key not in empty_keys}
 
     def _environment(self, written: object) -> Any:
-        """Settings of etcd alone: what other programs are told stays unread."""
+        """Interpolate only etcd settings, leaving other programs' variables unread."""
         if isinstance(written, Mapping):
             return {name: self._setting(name, raw) for name, raw in written.items()}
         if isinstance(written, list):
@@ -169,11 +171,11 @@ class _Interpolator:
             return raw
         if raw is not None:
             return self.value(raw)
-        value = self.value(f"${{{name}}}")  # from the shell, or from here
+        value = self.value(f"${{{name}}}")  # from the shell or .env
         return value if name in self.used else None
 
     def _with_settings(self, environment: Any) -> Any:
-        """`env_file` hands all of it to the container; the service's own words win."""
+        """Add the `ETCD_*` variables from `.env`; the service's own values win."""
         given = {
             name: HIDDEN if SECRET.search(name) else self._setting(name, None)
             for name in self._all.values
@@ -182,7 +184,7 @@ class _Interpolator:
         if isinstance(environment, list):
             return [*(f"{name}={value}" for name, value in given.items()), *environment]
         if environment and not isinstance(environment, Mapping):
-            return environment  # whoever reads it says what is wrong with it
+            return environment  # the importer reports the invalid value
         return {**given, **(environment or {})}
 
     def value(self, written: object) -> Any:

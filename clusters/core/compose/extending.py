@@ -1,4 +1,4 @@
-"""Services that take over what another service of the same file says (`extends`)."""
+"""Resolution of `extends` between the services of one Compose file."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -12,16 +12,17 @@ from clusters.core.text import say
 Bodies = Mapping[str, Mapping[str, object]]
 
 _MAX_DEPTH = 10
-# Of these the service's own words take the place of the others.
+# Keys whose value replaces the inherited one instead of being merged.
 _REPLACED_KEYS = frozenset({"command", "entrypoint"})
 
 
 def resolve_services(
     document: Mapping[str, object], notes: ImportNotes
 ) -> dict[str, Mapping[str, object]]:
-    """Each service with all that it says; what comes from another file is refused.
+    """Return the services with `extends` within this file resolved.
 
-    What is taken over counts again: a few lines may stand for millions of values.
+    Extending another file is rejected later. The size limits are checked again, because
+    a few lines can expand to millions of values.
     """
     bodies = read_services(document, notes)
     resolved = {name: _resolve(name, bodies, (), notes) for name in bodies}
@@ -38,7 +39,7 @@ def resolve_services(
 
 
 def base_of(body: Mapping[str, object]) -> tuple[str, str]:
-    """The service that is extended, and the file it is in; empty: this file."""
+    """Return the extended service and its file; "" means this file."""
     written = body.get("extends")
     if isinstance(written, Mapping):
         return str(written.get("service") or ""), str(written.get("file") or "")
@@ -51,7 +52,7 @@ def _resolve(
     body = bodies[name]
     base, file = base_of(body)
     if not base or file:
-        return body  # the other file is not here: see keys
+        return body  # other files are rejected in keys.py
     if base not in bodies or base in (*seen, name) or len(seen) >= _MAX_DEPTH:
         text = say(
             "There is no service named {name} to extend.", name=quote_value(base)
@@ -66,7 +67,7 @@ def _resolve(
 def _merged(
     inherited: Mapping[str, object], own: Mapping[str, object]
 ) -> dict[str, object]:
-    """As Compose merges: mappings by key, lists one after the other."""
+    """Merge as Compose does: mappings by key, lists by concatenation."""
     merged: dict[str, Any] = dict(inherited)
     for key, value in own.items():
         before = merged.get(key)
@@ -91,7 +92,7 @@ def _as_list(written: list[object] | Mapping[str, object]) -> list[object]:
 
 
 def _templates(bodies: Bodies, resolved: Bodies) -> Iterator[tuple[str, list[str]]]:
-    """Services that only exist to be extended: no member list has their name."""
+    """Yield base services that no member list names, with those extending them."""
     users: dict[str, list[str]] = {}
     for name, body in bodies.items():
         base, file = base_of(body)

@@ -1,4 +1,4 @@
-"""Tell the separate clusters of one Compose file apart."""
+"""Grouping of a Compose file's etcd services into separate clusters."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from clusters.core.compose.peers import read_peers
 from clusters.core.compose.services import Service
 
-# With these settings, --initial-cluster does not tell who belongs together.
+# With these settings, --initial-cluster does not show which services form a cluster.
 _PEERS_ELSEWHERE = (
     "discovery",
     "discovery_srv",
@@ -18,10 +18,10 @@ _PEERS_ELSEWHERE = (
 
 
 def separate_clusters(services: Sequence[Service]) -> list[list[str]]:
-    """The service names of each cluster, in the order of the file.
+    """Return the service names of each cluster, in file order.
 
-    Any reference joins two services, so that a typo is reported as a contradiction
-    and not as a second cluster. A file that uses discovery counts as one cluster.
+    Any reference joins two services, so that a typo is reported as a contradiction and
+    not as a second cluster. A file that uses discovery counts as one cluster.
     """
     order = [service.name for service in services]
     if any(

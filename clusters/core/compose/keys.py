@@ -1,4 +1,4 @@
-"""The keys of a Compose file that say nothing about a member, and why."""
+"""Notes on the Compose keys that an import ignores or rejects."""
 
 from collections.abc import Mapping
 
@@ -6,7 +6,7 @@ from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.variables import interpolate
 from clusters.core.text import Text, say
 
-# Read elsewhere, with notes of their own.
+# Keys that other modules read and add notes for.
 HANDLED_KEYS = frozenset(
     {
         "image",
@@ -61,11 +61,11 @@ _IGNORED_KEYS: dict[str, Text] = {
         say("Ignored: it does not affect the cluster."),
     ),
 }
-# The one file that can be handed over with a Compose file.
+# The only file that can be uploaded along with a Compose file.
 ENV_FILE_PATHS = frozenset({".env", "./.env"})
 _TOP_LEVEL_KEYS = frozenset({"name", "services", "networks", "volumes"})
 _REPLICA_KEYS = ("scale", "deploy")
-# Said of containers: a process has none of it.
+# Keys that do not apply to members running as processes.
 _CONTAINER_ONLY_KEYS = (
     "container_name",
     "hostname",
@@ -78,7 +78,7 @@ _CONTAINER_ONLY_KEYS = (
 
 
 def note_keys(service: str, body: Mapping[str, object], notes: ImportNotes) -> None:
-    """Say of each key of an etcd service what becomes of it."""
+    """Add a note for each key of an etcd service that is not imported."""
     for key, value in body.items():
         if not notes.capabilities.containers and key in _CONTAINER_ONLY_KEYS:
             notes.note_changed(service, key, _NO_CONTAINER)
@@ -104,7 +104,7 @@ def _note_key(service: str, key: str, value: object, notes: ImportNotes) -> None
 
 
 def _reason(key: str, notes: ImportNotes) -> Text:
-    """Why a key says nothing about a member, where it will run."""
+    """Return why a key is ignored, which depends on the kind of host."""
     reason = _IGNORED_KEYS[key]
     if notes.capabilities.containers or reason not in (_RESTART, _CONFINED):
         return reason
@@ -112,12 +112,12 @@ def _reason(key: str, notes: ImportNotes) -> Text:
 
 
 def is_scaled_to_zero(body: Mapping[str, object]) -> bool:
-    """Whether no container of the service would be started."""
+    """Return whether the service has zero replicas."""
     return _replica_count(body) == "0"
 
 
 def note_top_keys(document: Mapping[str, object], notes: ImportNotes) -> None:
-    """The same for the keys of the file itself."""
+    """Add a note for each top-level key that is not imported."""
     for key, value in document.items():
         if key in _TOP_LEVEL_KEYS or key.startswith("x-"):
             continue
@@ -145,7 +145,7 @@ def _warn_unavailable_files(
 
 
 def reject_external_extends(service: str, value: object, notes: ImportNotes) -> None:
-    """Another file says what the service is, and it is not here."""
+    """Reject a service that extends one from another file."""
     text = say(
         "Part of this service is defined elsewhere ({value}). Import the complete "
         "file: docker compose config prints it.",
@@ -171,7 +171,7 @@ def _note_replicas(
 
 
 def _replica_count(body: Mapping[str, object]) -> str:
-    """How many containers Compose would start, as it is written."""
+    """Return the number of replicas as written in the file."""
     deploy = body.get("deploy")
     settings = deploy if isinstance(deploy, Mapping) else {}
     count = settings.get("replicas", body.get("scale"))

@@ -1,4 +1,4 @@
-"""Limits and labels of the containers of a Compose file. All members share them."""
+"""Import of container limits and labels, which all members share."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -22,7 +22,7 @@ _NO_LIMIT = re.compile(r"0+(\.0+)?[a-z]*", re.IGNORECASE)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Limits:
-    """Those of one service, or of all members; empty: none."""
+    """Limits and labels of one service or of all members; "" means no limit."""
 
     memory: str = ""
     cpus: str = ""
@@ -30,7 +30,7 @@ class Limits:
 
 
 def read_limits(service: str, body: Mapping[str, object], notes: ImportNotes) -> Limits:
-    """`mem_limit` and `cpus`, or the same below `deploy`; processes have none."""
+    """Read `mem_limit` and `cpus`, or their `deploy` forms; processes have none."""
     if not notes.capabilities.resource_limits:
         return Limits()
     deployed = _deploy_limits(body)
@@ -44,7 +44,7 @@ def read_limits(service: str, body: Mapping[str, object], notes: ImportNotes) ->
 
 
 def _limit(service: str, key: str, value: object, notes: ImportNotes) -> str:
-    """Empty where there is none, or one with which etcd does not work."""
+    """Return the normalized limit, or "" if it is unset or too low for etcd."""
     written = "" if value is None else format_scalar(value)
     filled = note_variables(notes, (service, key), written)
     if _NO_LIMIT.fullmatch(filled):
@@ -67,7 +67,7 @@ def _meets_minimum(key: str, limit: str) -> bool:
 
 
 def shared_limits(services: Mapping[str, Limits], notes: ImportNotes) -> Limits:
-    """The limits of the first one, and the labels that all have alike."""
+    """Return the first service's limits and the labels common to all services."""
     first, *others = services.values()
     labels = {
         name: value
@@ -91,7 +91,7 @@ def _deploy_limits(body: Mapping[str, object]) -> Mapping[str, object]:
 def _labels(
     service: str, written: object, notes: ImportNotes
 ) -> Iterator[tuple[str, str]]:
-    """Without those that mean something to an engine, or have no value yet."""
+    """Yield the labels, except reserved ones and those with unset variables."""
     pairs: Mapping[str, object] = written if isinstance(written, Mapping) else {}
     if isinstance(written, list):
         split = (str(item).partition("=") for item in written)

@@ -1,4 +1,4 @@
-"""How the members of a Compose file meet: the bootstrap mode and its settings."""
+"""Import of the bootstrap mode and its settings from a Compose file."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -24,7 +24,7 @@ _MODE_OF = {
 _V3_SINCE = Version(3, 6, 0)
 _PUBLIC_HOST = "discovery.etcd.io"
 _PUBLIC_TOKEN = re.compile(r"/[0-9a-f]{32}")
-# What documentation writes where a token belongs.
+# Placeholders that documentation uses instead of a token.
 _PLACEHOLDER_CHARACTERS = re.compile(r"[{}<>$%\s\[\]]")
 _PLACEHOLDER_WORDS = re.compile(
     r"((your|the|some)[-_]?)?(discovery[-_]?)?(token|uuid)([-_]?here)?|x{3,}"
@@ -36,9 +36,9 @@ _NAME_SERVERS = ("coredns", "dnsmasq", "bind9", "knot", "nsd", "powerdns", "pdns
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BootstrapSettings:
-    """The mode, and what a request needs to be told of it.
+    """The bootstrap mode and the settings that a request needs for it.
 
-    `url` and `endpoints` are those of the file, fresh or not.
+    `url` and `endpoints` are those in the file, whether usable or not.
     """
 
     mode: BootstrapMode = BootstrapMode.STATIC
@@ -52,7 +52,7 @@ class BootstrapSettings:
 def exclude_stores(
     services: Sequence[Service], notes: ImportNotes
 ) -> tuple[Service, ...]:
-    """The services that are members; a discovery store among them is none."""
+    """Return the services that are members, leaving out a discovery store."""
     discovery_hosts = {
         host for service in services for host in _discovery_hosts(service)
     }
@@ -76,7 +76,7 @@ def read_bootstrap(
     version: str,
     notes: ImportNotes,
 ) -> BootstrapSettings:
-    """The one mode of all members. `others` are the images of other services."""
+    """Return the members' common mode. `others` are the other services' images."""
     modes = {peer.service.name: _own_modes(peer.service) for peer in members}
     found = {mode for own in modes.values() for mode in own}
     for name, own in modes.items():
@@ -105,7 +105,7 @@ def read_bootstrap(
 
 
 def has_real_token(url: str) -> bool:
-    """Whether a discovery URL could be used: no place is left for a token in it."""
+    """Return whether a discovery URL has a token rather than a placeholder."""
     try:
         parts = urlsplit(url)
         host = parts.hostname
@@ -152,7 +152,7 @@ def _endpoints(service: Service) -> tuple[str, ...]:
 
 
 def _shared_setting(members: Sequence[Peer], setting: str, notes: ImportNotes) -> str:
-    """A setting that must be the same for all of them, byte for byte."""
+    """Return a setting that must be identical for all members."""
     first = members[0]
     value = first.service.settings.get(setting)
     for peer in members[1:]:

@@ -1,4 +1,4 @@
-"""A variable of a Compose file that has no value, with all its places."""
+"""Tracking of Compose variables that have no value."""
 
 from collections.abc import Iterable
 
@@ -6,7 +6,7 @@ from clusters.core.errors import Problem
 from clusters.core.text import NOTHING, Text, quote, say
 
 _MAX_LOCATIONS_LENGTH = 200
-# Problems that do not follow from a missing value.
+# Problem codes that cannot be caused by a missing value.
 INDEPENDENT_PROBLEMS = frozenset(
     {
         "compose_config_file",
@@ -19,7 +19,7 @@ INDEPENDENT_PROBLEMS = frozenset(
 
 
 class MissingVariable:
-    """One variable."""
+    """An unset variable and every location that uses it."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -33,11 +33,11 @@ class MissingVariable:
         self._hint = self._hint or hint
 
     def is_mentioned_in(self, text: str) -> bool:
-        """Whether words speak of it as it is written in the file."""
+        """Return whether the text contains the variable as `$NAME` or `${NAME}`."""
         return f"${{{self.name}" in text or f"${self.name}" in text
 
     def is_missing_at(self, services: Iterable[str], key: str) -> bool:
-        """Whether it is missing in one of these places."""
+        """Return whether the variable is missing in this key of any of the services."""
         return not {*services}.isdisjoint(self._services.get(key, ()))
 
     def problem(self, field: str) -> Problem:

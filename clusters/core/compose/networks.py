@@ -1,4 +1,4 @@
-"""The networks of a service: an existing one is used, others become the cluster's."""
+"""Import of a service's networks: external ones are reused, others replaced."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -13,8 +13,11 @@ DEFAULT = "default"
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Networks:
-    """`existing` are networks that the file expects to be there, by their names, `own`
-    those that Compose makes, by their keys; `addresses` are fixed ones on any."""
+    """The networks of a service.
+
+    `existing` has the names of external networks and `own` the keys of those that
+    Compose creates. `addresses` are the fixed addresses on any of them.
+    """
 
     existing: tuple[str, ...] = ()
     own: tuple[str, ...] = ()
@@ -29,7 +32,7 @@ def read_networks(
     document: Mapping[str, object],
     notes: ImportNotes,
 ) -> Networks:
-    """Which networks a service is on, and what it is called there."""
+    """Return the networks a service is on, with its aliases and addresses."""
     mode = body.get("network_mode")
     if mode == "host":
         return Networks(is_host=True)
@@ -64,7 +67,7 @@ def read_networks(
 
 
 def service_network_keys(body: Mapping[str, object]) -> tuple[str, ...]:
-    """The keys of the networks that a service is on."""
+    """Return the keys of the networks that a service is on."""
     written = body.get("networks")
     if isinstance(written, list | Mapping) and written:
         return tuple(str(key) for key in written)
@@ -72,12 +75,12 @@ def service_network_keys(body: Mapping[str, object]) -> tuple[str, ...]:
 
 
 def network_keys(document: Mapping[str, object]) -> tuple[str, ...]:
-    """The keys of all networks that the file names."""
+    """Return the keys of the file's top-level networks."""
     return tuple(_top_level_networks(document))
 
 
 def external_network_name(key: str, document: Mapping[str, object]) -> str:
-    """The real name of an external network; empty for one that Compose makes."""
+    """Return an external network's real name, or "" if Compose creates it."""
     written = _top_level_networks(document).get(key)
     settings = written if isinstance(written, Mapping) else {}
     external = settings.get("external")

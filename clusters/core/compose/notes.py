@@ -1,4 +1,4 @@
-"""What people are told of a Compose file that was read, line by line."""
+"""Notes and problems that are collected while a Compose file is imported."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,14 +12,14 @@ from clusters.core.text import NOTHING, Text, quote, say
 FIELD = "compose"
 _MAX_VALUE_LENGTH = 80
 _MAX_KEY_LENGTH = 120
-# More would not be read, and a hostile file could cause any number of them.
+# Nobody reads more than this, and a hostile file could produce any number.
 _MAX_NOTES = 300
 _MAX_PROBLEMS = 50
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ImportNote:
-    """One sentence about a key of some services; without services, of the file."""
+    """A note on one key of some services, or of the file if there are none."""
 
     services: tuple[str, ...]
     key: str
@@ -27,7 +27,7 @@ class ImportNote:
 
     @property
     def place(self) -> str:
-        """Where in the file it is: `etcd1, etcd2: ports`."""
+        """Return the location in the file, such as `etcd1, etcd2: ports`."""
         return ": ".join(part for part in (", ".join(self.services), self.key) if part)
 
     def as_json(self) -> dict[str, Any]:
@@ -39,7 +39,7 @@ class ImportNote:
 
 
 class NoteList:
-    """Lines in the order they came; what is said of several services is said once."""
+    """Notes in insertion order; identical notes for several services are merged."""
 
     def __init__(self) -> None:
         self._lines: dict[tuple[str, str], ImportNote] = {}
@@ -75,24 +75,24 @@ class ImportNotes:
         self._understood.add(service, key, text)
 
     def note_changed(self, service: str, key: str, text: Text) -> None:
-        """It will differ from the file, and why."""
+        """Note that the cluster will differ from the file, and why."""
         self._changed.add(service, key, text)
 
     def ignore(self, service: str, key: str) -> None:
-        """The key is not recognized, whatever its value; it is left out."""
+        """Note that a key is not recognized and is left out."""
         self.ignore_value(service, key, key.rpartition(": ")[2])
 
     def ignore_value(self, service: str, key: str, value: object) -> None:
-        """The key is known, but not this value of it."""
+        """Note that the value of a known key is not recognized."""
         text = say("Ignored: “{value}” is not recognized.", value=quote_value(value))
         self._not_understood.add(service, key, text)
 
     def warn(self, service: str, key: str, text: Text) -> None:
-        """Not understood, and what follows from it."""
+        """Note something that was not understood, and its consequence."""
         self._not_understood.add(service, key, text)
 
     def reject(self, service: str, key: str, code: str, text: Text) -> None:
-        """It stops the import."""
+        """Record a problem that stops the import."""
         if len(self._problems) >= _MAX_PROBLEMS:
             return
         location = ImportNote(
@@ -106,7 +106,7 @@ class ImportNotes:
     def note_missing(
         self, service: str, key: str, variable: str, hint: Text = NOTHING
     ) -> None:
-        """A variable has no value: it stops the import, once for all its places."""
+        """Record an unset variable; it stops the import and is reported only once."""
         if variable in self._missing or len(self._missing) < _MAX_PROBLEMS:
             self._missing.setdefault(variable, MissingVariable(variable)).add(
                 service, key, hint
@@ -135,7 +135,7 @@ class ImportNotes:
         )
 
     def _reliable_notes(self, note_list: NoteList) -> tuple[ImportNote, ...]:
-        """Without what may follow from a value that is not known yet."""
+        """Return the notes that cannot have been caused by an unset variable."""
         lines = note_list.lines()
         for missing in self._missing.values():
             lines = tuple(
@@ -160,7 +160,7 @@ def printable(text: str) -> str:
 
 
 def quote_value(value: object) -> Text:
-    """A value of the file, short enough for a line."""
+    """Quote a value from the file, shortened to fit in a note."""
     if isinstance(value, Mapping):
         return quote(", ".join(str(key) for key in value), _MAX_VALUE_LENGTH)
     if isinstance(value, list | tuple):
@@ -169,6 +169,6 @@ def quote_value(value: object) -> Text:
 
 
 def _first_value(item: object) -> str:
-    """An entry that is written long is known by its first word."""
+    """Return the first value of a long-syntax entry, which identifies it."""
     values = [*item.values()] if isinstance(item, Mapping) else [item]
     return str(values[0]) if values else ""

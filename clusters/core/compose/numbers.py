@@ -1,4 +1,4 @@
-"""Numbers and dates without quotes, as Docker Compose hands them to a container."""
+"""Formatting of unquoted YAML numbers and dates as Docker Compose does it."""
 
 import re
 from calendar import monthrange
@@ -14,15 +14,17 @@ _INTEGER = re.compile(
 _BASES = {"x": 16, "o": 8, "b": 2, "d": 10}
 _INTEGER_LIMIT = 2**64
 _MONTHS = 12
-_MAX_LENGTH = 40  # a longer one is no number that a program could mean
-# From this power of ten on, and below that one, Compose writes an exponent.
+_MAX_LENGTH = 40  # anything longer is not meant as a number
+# Compose uses exponent notation at and beyond these powers of ten.
 _FIRST_LARGE, _LAST_SMALL = 6, -5
 
 
 def format_plain_scalar(plain: str) -> str:
-    """`10_000` is 10000, `014` is 12, and `1e6` is 1e+06; a text stays as it is.
+    """Return an unquoted scalar as Compose passes it to a container.
 
-    So `22:22`, `yes` and `1.2.3` stay: they are numbers and switches in YAML 1.1 only.
+    `10_000` becomes 10000, `014` becomes 12 and `1e6` becomes 1e+06. Text is unchanged,
+    including `22:22`, `yes` and `1.2.3`, which are numbers or booleans only in YAML
+    1.1.
     """
     if len(plain) > _MAX_LENGTH or plain.startswith("_"):
         return plain
@@ -45,7 +47,7 @@ def _midnight(year: int, month: int, day: int) -> str:
 
 
 def _format_float(digits: str) -> str:
-    """With as few digits as tell it from its neighbours."""
+    """Format a float with the fewest digits that identify it."""
     value = float(digits)
     if value == 0:
         return "-0" if digits.startswith("-") else "0"

@@ -1,7 +1,7 @@
-"""The note that the panel leaves in a file it writes: what the services do not say.
+"""The `x-etcdpanel` block of an exported Compose file.
 
-An exported cluster starts statically whatever its bootstrap mode was; this block holds
-the mode, so that the file imported again gives the same definition.
+An exported cluster always starts statically. The block records the original bootstrap
+mode, so that importing the file gives the same definition.
 """
 
 from collections.abc import Mapping
@@ -27,7 +27,7 @@ _TEXT_FIELDS = frozenset(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ExportMetadata:
-    """What was asked of the panel when the cluster was made."""
+    """Settings of the original create request that the services do not show."""
 
     bootstrap: BootstrapMode
     discovery: DiscoveryRequest = NO_DISCOVERY
@@ -38,7 +38,7 @@ class ExportMetadata:
 
 
 def build_export_metadata(spec: ClusterSpec) -> dict[str, Any]:
-    """The block of a cluster; only what is set."""
+    """Return the block for a cluster, without empty values."""
     discovery = _discovery(spec)
     values = {
         "bootstrap": spec.bootstrap.value,
@@ -52,8 +52,10 @@ def build_export_metadata(spec: ClusterSpec) -> dict[str, Any]:
 
 
 def _discovery(spec: ClusterSpec) -> dict[str, Any]:
-    """How the members met, as it would be asked again. A token that the panel took is
-    not among it: it was for one cluster, and the next one gets another."""
+    """Return the discovery settings as they would be requested again.
+
+    A token that the panel generated is left out: each cluster gets a new one.
+    """
     config = spec.ticket
     addresses = [m.address for m in spec.members if m.address]
     values = {
@@ -74,7 +76,7 @@ def _discovery(spec: ClusterSpec) -> dict[str, Any]:
 def read_export_metadata(
     document: Mapping[str, object], notes: ImportNotes
 ) -> ExportMetadata | None:
-    """The block of a file, when it has one that can be read."""
+    """Return the file's block, or None if it is missing or invalid."""
     written = document.get(KEY)
     if not isinstance(written, Mapping):
         return None
@@ -98,7 +100,7 @@ def read_export_metadata(
 def get_requested_image(
     metadata: ExportMetadata | None, reference: str, version: str
 ) -> str | None:
-    """The image as it was asked for, when the services still run just that one."""
+    """Return the originally requested image if the services still run it."""
     if (
         metadata is None
         or not metadata.image

@@ -1,4 +1,4 @@
-"""Bytes and pasted words become the text of a file, whatever saved or sent them."""
+"""Decoding and cleanup of uploaded or pasted file content."""
 
 import re
 from collections.abc import Sequence
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 
-# What stands where bytes were no letter of UTF-8.
+# Replaces bytes that cannot be decoded.
 UNREADABLE = "\N{REPLACEMENT CHARACTER}"
 
 _BYTE_ORDER_MARKS = (
@@ -16,7 +16,7 @@ _BYTE_ORDER_MARKS = (
     (b"\xff\xfe", "utf-16-le"),
     (b"\xfe\xff", "utf-16-be"),
 )
-# A file begins with a letter of ASCII, whose other byte is zero.
+# Without a BOM, the zero bytes of the first (ASCII) character show the encoding.
 _UNMARKED = (
     (re.compile(rb"[^\0]\0\0\0"), "utf-32-le"),
     (re.compile(rb"\0\0\0[^\0]"), "utf-32-be"),
@@ -24,7 +24,7 @@ _UNMARKED = (
     (re.compile(rb"\0[^\0]"), "utf-16-be"),
 )
 _SPACES = re.compile("[\N{NO-BREAK SPACE}\N{FIGURE SPACE}\N{NARROW NO-BREAK SPACE}]")
-# Chats and web pages put them between letters: soft hyphens, joiners, directions.
+# Chats and web pages insert soft hyphens, joiners and direction marks.
 _INVISIBLE = re.compile(
     "[\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2064\u2066-\u2069\ufeff]"
 )
@@ -33,9 +33,9 @@ _SERVICES = re.compile(r"""\s*["'{]*services["']?\s*:""")
 
 
 def decode(content: bytes) -> str:
-    """The text of a file; letters of an unknown code page become UNREADABLE.
+    """Decode a file, replacing undecodable bytes with UNREADABLE.
 
-    In a comment they harm nobody; elsewhere whoever reads the text has to refuse it.
+    They are harmless in comments; anywhere else the caller must reject them.
     """
     for mark, encoding in _BYTE_ORDER_MARKS:
         if content.startswith(mark):
@@ -47,14 +47,16 @@ def decode(content: bytes) -> str:
 
 
 def normalize_text(text: str) -> str:
-    """One kind of line end and of space, and nothing that cannot be seen."""
+    """Normalize line endings and spaces, and remove invisible characters."""
     text = text.replace("\r\n", "\n").replace("\r", "\n")
     return _INVISIBLE.sub("", _SPACES.sub(" ", text))
 
 
 def without_fences(text: str, *, field: str) -> str:
-    """The block that Markdown fences mark; around it empty lines, so that each line
-    keeps its number. SpecError when it is not clear which block is meant."""
+    """Extract the fenced Markdown block, preserving line numbers.
+
+    Lines outside the block are blanked. Raise SpecError if several blocks qualify.
+    """
     lines = text.split("\n")
     fences = [number for number, line in enumerate(lines) if _FENCE.fullmatch(line)]
     if not fences or not _is_real_fence(lines, fences[0]):
@@ -75,13 +77,13 @@ def without_fences(text: str, *, field: str) -> str:
 
 
 def _is_real_fence(lines: Sequence[str], fence: int) -> bool:
-    """Whether a fence is one: within a value of YAML it would be indented."""
+    """Return whether a fence is Markdown; in a YAML value it would be indented."""
     before = any(line.strip() and line.lstrip()[0] != "#" for line in lines[:fence])
     return not before or not lines[fence][0].isspace()
 
 
 def _blocks(lines: Sequence[str], fences: Sequence[int]) -> list[range]:
-    """What stands between two fences; one alone is the half of a pair."""
+    """Return the line ranges between fences; a single fence is half of a pair."""
     if len(fences) == 1:
         is_last = not any(line.strip() for line in lines[fences[0] + 1 :])
         return [range(fences[0]) if is_last else range(fences[0] + 1, len(lines))]

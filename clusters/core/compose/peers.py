@@ -1,4 +1,4 @@
-"""Static bootstrap in a Compose file: each member names every other, and they agree."""
+"""Consistency checks for static bootstrap (--initial-cluster) in a Compose file."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -15,15 +15,15 @@ DEFAULT_PEER_URL = "http://localhost:2380"
 KEY = "initial-cluster"
 
 _EVERY_ADDRESS = "0.0.0.0"  # noqa: S104 (compared, not bound)
-# etcd resolves every name but this one, which never leads to another machine.
+# etcd resolves every name except this one, which never leads to another machine.
 _LOCAL = "localhost"
-# Each is compared with each; no member has more.
+# Bounds the pairwise comparison; no real member has more.
 _MAX_URLS = 16
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Peer:
-    """One member as the file has it. `written` is its name there; `name` ours."""
+    """A member in the file. `written` is its name there, `name` after the import."""
 
     service: Service
     written: str
@@ -32,7 +32,7 @@ class Peer:
 
 
 def read_peers(written: str) -> dict[str, tuple[str, ...]]:
-    """`a=http://a:2380,b=http://b:2380`: the URLs of each name, in order."""
+    """Parse `a=http://a:2380,b=http://b:2380` into each name's URLs, in order."""
     peers: dict[str, tuple[str, ...]] = {}
     for entry in written.split(","):
         name, given, url = entry.strip().partition("=")
@@ -42,7 +42,7 @@ def read_peers(written: str) -> dict[str, tuple[str, ...]]:
 
 
 def shared_token(members: Sequence[Peer], notes: ImportNotes) -> str:
-    """The cluster token of all; etcd's own default when the file names none."""
+    """Return the members' common cluster token, or etcd's default."""
     tokens = {
         peer.service.name: peer.service.settings.get(
             "initial_cluster_token", DEFAULT_TOKEN
@@ -69,7 +69,7 @@ def shared_token(members: Sequence[Peer], notes: ImportNotes) -> str:
 
 
 def check_peers(members: Sequence[Peer], notes: ImportNotes) -> None:
-    """Name every contradiction between what the members say of one another."""
+    """Report every contradiction between the members' initial clusters."""
     voters = [peer for peer in members if not peer.is_proxy]
     listed = {
         peer.written: read_peers(peer.service.settings.get("initial_cluster"))
@@ -100,7 +100,7 @@ def check_peers(members: Sequence[Peer], notes: ImportNotes) -> None:
 def _members_not_in_file(
     listed: Mapping[str, Mapping[str, tuple[str, ...]]],
 ) -> list[str]:
-    """Members that all know and the file does not have, when no more is wrong."""
+    """Return members that all services list but the file lacks, if the lists agree."""
     named = [{*peers} for peers in listed.values()]
     are_agreed = all(names == named[0] for names in named)
     if not are_agreed or not named or not {*listed} < named[0]:
@@ -149,8 +149,11 @@ def _check_member(
 
 
 def _advertised(service: Service) -> tuple[str, ...]:
-    """What peers are told. Where nothing is said and it listens at every address, etcd
-    takes the container's own, to which the service's name leads."""
+    """Return the peer URLs that a service advertises.
+
+    If none is set and it listens on all addresses, etcd uses the container's address,
+    which the service name resolves to.
+    """
     advertised = tuple(urls_of(service, "initial_advertise_peer_urls"))
     if advertised and advertised != (DEFAULT_PEER_URL,):
         return advertised
@@ -163,7 +166,7 @@ def _advertised(service: Service) -> tuple[str, ...]:
 def _urls_match(
     listed: Sequence[str], advertised: Sequence[str], service: Service
 ) -> bool:
-    """Whether etcd takes them for the same: it looks up the names in them."""
+    """Return whether etcd, which resolves host names, considers the URLs equal."""
     if sorted(listed) == sorted(advertised):
         return True
     return len(listed) == len(advertised) <= _MAX_URLS and all(
@@ -184,7 +187,7 @@ def _url_matches(one: str, other: str, service: Service) -> bool:
     names = {each for each in hosts if not _is_address(each)}
     if len(names) == len(hosts):
         return names <= {name.lower() for name in service.names}
-    # A name and an address: the file may say which address the name leads to.
+    # A name and an address: compare with the service's fixed addresses, if any.
     fixed = {*service.networks.addresses}
     return len(names) == 1 and (not fixed or bool(hosts & fixed))
 

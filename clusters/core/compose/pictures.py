@@ -1,4 +1,4 @@
-"""Which etcd image a service asks for, and which one the cluster gets."""
+"""Recognition of the etcd image and version that a Compose service uses."""
 
 import re
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ from clusters.core.images import split_reference
 from clusters.core.releases import MINOR_RELEASES, Version
 
 OFFICIAL = frozenset({"quay.io/coreos/etcd", "gcr.io/etcd-development/etcd"})
-# What registries of one's own call their copies of the official image.
+# Names that private registries use for mirrors of the official image.
 _MIRRORS = ("coreos/etcd", "etcd-development/etcd", "mirrored-coreos-etcd")
 _BITNAMI = ("bitnami/etcd", "bitnamilegacy/etcd")
 
@@ -17,7 +17,7 @@ _MINOR_VERSION = re.compile(r"v?(\d{1,3})\.(\d{1,3})(?:-.*)?")
 
 
 class ImageVendor(StrEnum):
-    """Who made an image."""
+    """The publisher of an image."""
 
     OFFICIAL = "official"
     COPY = "copy"
@@ -27,8 +27,11 @@ class ImageVendor(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ServiceImage:
-    """An image of a service. `version` is "" when the tag names none; `is_minor_tag`: the
-    tag names a line of releases, of which this is the newest."""
+    """The image of a service.
+
+    `version` is "" if the tag has none. `is_minor_tag` means the tag names only a minor
+    version, and `version` is its newest patch.
+    """
 
     reference: str
     vendor: ImageVendor
@@ -40,7 +43,7 @@ class ServiceImage:
 
 
 def parse_service_image(reference: str, repository: str = "") -> ServiceImage:
-    """What the reference says; `repository` is where this panel's image comes from."""
+    """Parse an image reference; `repository` is the panel's own image source."""
     parts = split_reference(reference)
     if parts is None:
         return ServiceImage(reference=reference, vendor=ImageVendor.OTHER)
@@ -58,7 +61,7 @@ def parse_service_image(reference: str, repository: str = "") -> ServiceImage:
 
 
 def looks_like_etcd(image: ServiceImage) -> bool:
-    """By its name alone: etcd itself, not what others built around it."""
+    """Return whether the image name suggests etcd itself, not a related tool."""
     last = image.name.rpartition("/")[2]
     return image.vendor != ImageVendor.OTHER or last in {
         "etcd",

@@ -1,4 +1,4 @@
-"""Published ports of a service, in Compose's short and long way of writing them."""
+"""Parser for a service's `ports`, in Compose's short and long syntax."""
 
 import ipaddress
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ _MAX_RANGE_SIZE = 100
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PublishedPort:
-    """One port of a container on its host; `outside` 0: any, `address` "": all."""
+    """A container port on its host. `outside` 0 is any port, `address` "" is all."""
 
     inside: int
     outside: int = 0
@@ -18,13 +18,13 @@ class PublishedPort:
 
 
 def read_port(written: object) -> tuple[PublishedPort, ...] | None:
-    """One entry of `ports`; None when it is not one. Only TCP counts for etcd."""
+    """Parse one entry of `ports`, ignoring non-TCP ports; None if it is invalid."""
     if isinstance(written, Mapping):
         return _read_long_syntax(written)
     if isinstance(written, bool) or not isinstance(written, str | int):
         return None
     mapping, _, protocol = str(written).strip().partition("/")
-    # From the right, as Docker does: an address may have colons of its own.
+    # Split from the right, as Docker does: an IPv6 address contains colons.
     address, outside, inside = ["", "", *mapping.rsplit(":", 2)][-3:]
     return _read(inside, outside, address, protocol)
 
@@ -49,13 +49,13 @@ def _read(
 
 
 def _pairs(inside: str, outside: str, address: str) -> tuple[PublishedPort, ...] | None:
-    """Ranges go side by side: `23791-23793:2379-2381`."""
+    """Pair the ports of two ranges, as in `23791-23793:2379-2381`."""
     targets = _range(inside)
     if not targets or len(targets) > _MAX_RANGE_SIZE:
         return None
     ports = _range(outside) if outside else (0,) * len(targets)
     if len(targets) == 1 and len(ports) > 1:
-        ports = (0,)  # any one of the range
+        ports = (0,)  # any port of the range
     if len(targets) != len(ports):
         return None
     return tuple(
@@ -65,7 +65,7 @@ def _pairs(inside: str, outside: str, address: str) -> tuple[PublishedPort, ...]
 
 
 def _range(written: str) -> range:
-    """The ports from the first to the last; none when it is not a range of ports."""
+    """Parse a port or port range; the result is empty if it is invalid."""
     first, _, last = written.partition("-")
     last = last or first
     is_number = (

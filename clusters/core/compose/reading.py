@@ -1,4 +1,4 @@
-"""Read a Compose file of etcd services: what cluster it asks for, and what is lost."""
+"""Conversion of a Compose file into a cluster request, with import notes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -52,18 +52,19 @@ from clusters.core.text import say
 
 MAX_MEMBERS = 16
 SEVERAL_CLUSTERS = "compose_not_one_cluster"
-# After these problems it is not known which members list each other.
+# After these problems the members' peer lists are unreliable.
 _SETTINGS_UNREAD = frozenset({"compose_variable_missing", "compose_invalid"})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ComposeImportResult:
-    """What a Compose file asks for, and what people are told of it.
+    """The cluster request read from a Compose file, and the notes for the user.
 
-    `request` has no hosts yet, and is None when `problems` stop the import.
-    `discovery_url` is the URL in the file, for v3 its first endpoint; whether it looks
-    fresh says nothing of its store. `apps` have to join the cluster's network;
-    `networks` are the keys of those in the file.
+    `request` has no hosts yet, and is None if `problems` stop the import.
+    `discovery_url` is the URL in the file, or the first v3 endpoint.
+    `discovery_is_fresh_looking` is judged from the text alone, without asking the
+    store. `apps` must join the cluster's network, and `networks` are the file's network
+    keys.
     """
 
     request: ClusterRequest | None
@@ -110,7 +111,7 @@ def read_compose(
     unread = {"compose_extends", "compose_shell"}
     if not services or unread & {problem.code for problem in notes.problems}:
         note_left_out(others, notes)
-        return _build_result(notes, None)  # more would only follow from what is missing
+        return _build_result(notes, None)  # further problems would be spurious
     note_top_keys(document, notes)
     importer = _Importer(document, others, notes, name=name, version=version)
     return importer.read(services, bodies)
@@ -142,7 +143,7 @@ def _without_other_clusters(
     notes: ImportNotes,
     repository: str,
 ) -> Bodies:
-    """The file without the etcd services that are not in the cluster of `chosen`."""
+    """Drop the etcd services that are not in the same cluster as `chosen`."""
     candidates = [
         read_service(name, body, document, ImportNotes(), repository)
         for name, body in bodies.items()
@@ -174,7 +175,7 @@ def _reject_script(name: str, notes: ImportNotes) -> None:
 
 
 def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeImportResult:
-    """The only problem to report: others may concern a cluster that is not wanted."""
+    """Report only this problem: others may concern a cluster that is not wanted."""
     text = say(
         "The file defines {count} separate clusters: {clusters}. Name a service of the "
         "one to import (field “service”, or --service). If they are meant to be one "
@@ -187,7 +188,7 @@ def _several_clusters(groups: Sequence[Sequence[str]]) -> ComposeImportResult:
 
 
 def _reject_no_etcd(bodies: Bodies, notes: ImportNotes, repository: str) -> None:
-    """No etcd is seen; another file may say that there is one."""
+    """Explain why no etcd service was found; one may be defined in another file."""
     for name, body in bodies.items():
         if "extends" in body:
             reject_external_extends(name, body["extends"], notes)
@@ -199,7 +200,7 @@ def _reject_no_etcd(bodies: Bodies, notes: ImportNotes, repository: str) -> None
 
 
 class _Importer:
-    """One file on its way to a request."""
+    """Builds the request from the etcd services of one file."""
 
     def __init__(
         self,
@@ -241,7 +242,7 @@ class _Importer:
         return self._build_request(members, release, bootstrap, bodies)
 
     def _members(self, services: Sequence[Service]) -> list[Peer]:
-        """Voters first, then proxies, each in the order of the file."""
+        """Return the voters, then the proxies, each in file order."""
         peers = [
             Peer(
                 service=service,
@@ -307,10 +308,10 @@ class _Importer:
         return replace(result, apps=apps, networks=network_keys(self.document))
 
     def _original_bootstrap(self, metadata: ExportMetadata) -> BootstrapSettings:
-        """The mode that the cluster had before it was written as a file."""
+        """Return the bootstrap settings that the cluster had before its export."""
         note_spent_token(metadata, self.notes)
         discovery = metadata.discovery
-        # Never fresh: the cluster that was exported has used its token.
+        # The token is never usable: the exported cluster has spent it.
         return BootstrapSettings(
             mode=metadata.bootstrap,
             token=metadata.token,

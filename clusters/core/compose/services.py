@@ -1,4 +1,4 @@
-"""One service of a Compose file: whether it is an etcd, and all that it says."""
+"""Classification and parsing of a single Compose service."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -41,7 +41,7 @@ _SERVER_HINTS = frozenset(
         "discovery_endpoints",
     }
 )
-# Settings of a server alone: whatever image it is, it runs etcd.
+# Only a server has these settings, so they identify etcd whatever the image.
 _SERVER_ONLY_SETTINGS = frozenset(
     {
         "advertise_client_urls",
@@ -52,16 +52,16 @@ _SERVER_ONLY_SETTINGS = frozenset(
     }
 )
 _MAX_ENTRIES = 64
-# Programs of the same image that are no member.
+# Client tools that ship in the etcd image.
 _CLIENTS = frozenset({"etcdctl", "etcdutl"})
-# How a script begins one.
+# Patterns with which a script starts etcd.
 _STARTS = re.compile(r"etcd --|bin/etcd |exec etcd\b")
 _SCRIPT_FILE = re.compile(r"\.(ba)?sh\b")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Service:
-    """An etcd service, as read. `names` are all that its container is called."""
+    """A parsed etcd service. `names` are all host names of its container."""
 
     name: str
     picture: ServiceImage
@@ -75,7 +75,7 @@ class Service:
 
 
 class ServiceKind(StrEnum):
-    """What a service is. A script of an etcd image may start etcd, or may not."""
+    """The kind of a service. SCRIPT appears to start etcd in an unreadable way."""
 
     ETCD = "etcd"
     SCRIPT = "script"
@@ -85,7 +85,7 @@ class ServiceKind(StrEnum):
 def classify_service(
     name: str, body: Mapping[str, object], repository: str = ""
 ) -> ServiceKind:
-    """Whether a service runs etcd, rather than something that uses one."""
+    """Determine whether a service runs etcd rather than a client of it."""
     settings = SettingsReader(name, ImportNotes()).read(body)
     image = _service_image(body, repository)
     program = settings.program
@@ -109,7 +109,7 @@ def classify_service(
 
 
 def may_start_etcd(body: Mapping[str, object], repository: str = "") -> bool:
-    """Whether an etcd image runs a script file, whose content is not known here."""
+    """Return whether an etcd image runs a script file with unknown content."""
     runs_file = _SCRIPT_FILE.search(_command_line(body)) is not None
     return runs_file and looks_like_etcd(_service_image(body, repository))
 
@@ -127,7 +127,7 @@ def read_service(
     notes: ImportNotes,
     repository: str = "",
 ) -> Service:
-    """Everything an etcd service says, with a note for what it says in vain."""
+    """Parse an etcd service, adding notes for whatever is not imported."""
     note_keys(name, body, notes)
     written = str(body.get("image") or "")
     note_variables(notes, (name, "image"), written, may_be_unset=True)
@@ -150,7 +150,7 @@ def read_service(
 
 
 def _service_image(body: Mapping[str, object], repository: str) -> ServiceImage:
-    """A tag that is not known yet may be missing."""
+    """Parse the service's image; its tag may be an unset variable."""
     filled = interpolate(str(body.get("image") or ""))
     if not filled.missing:
         return parse_service_image(filled.text, repository)
@@ -187,7 +187,7 @@ def _ports(name: str, written: object, notes: ImportNotes) -> Iterator[Published
 
 
 def _has_unset_variable(written: object) -> bool:
-    """A variable has no value yet; that is said once, and where it stands."""
+    """Return whether a value has an unset variable, which is reported elsewhere."""
     return bool(interpolate(str(written)).missing)
 
 
@@ -215,7 +215,7 @@ def _name_servers(written: object) -> Iterator[str]:
 
 
 def note_ignored_variables(service: Service, notes: ImportNotes) -> None:
-    """Variables that are no setting of etcd."""
+    """Add notes for environment variables that are not etcd settings."""
     for name in service.settings.other_variables:
         key = f"environment: {name}"
         if name == "ALLOW_NONE_AUTHENTICATION":

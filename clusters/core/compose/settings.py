@@ -1,4 +1,4 @@
-"""The settings of one etcd, whether they come as environment or on a command line."""
+"""Parser for the etcd settings in a service's environment and command line."""
 
 import re
 import shlex
@@ -11,11 +11,11 @@ from clusters.core.compose.variables import interpolate
 from clusters.core.text import NOTHING, quote, say
 
 PREFIX = "ETCD_"
-# Their values are not needed, and everything that is read is displayed.
+# Secret values are masked: they are not needed, and parsed values are displayed.
 SECRET = re.compile(r"pass|pwd|secret|credential|private|api_?key", re.IGNORECASE)
 HIDDEN = "…"
 
-# Flags that take no word after them: `--pre-vote` alone means true.
+# Boolean flags, which take no argument: `--pre-vote` alone means true.
 _SWITCHES = frozenset(
     {
         "auto_tls",
@@ -38,7 +38,7 @@ _SWITCHES = frozenset(
     }
 )
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][A-Za-z0-9_]*)")
-# May have no value yet: a discovery URL with a placeholder for its token.
+# These may contain unset variables, such as a placeholder for the token.
 _MAY_BE_UNSET = frozenset({"discovery", "discovery_token"})
 
 _MAX_WORDS = 500
@@ -46,10 +46,10 @@ _MAX_WORDS = 500
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EtcdSettings:
-    """What one etcd was told, by the names of its flags with underscores.
+    """The settings of one etcd, keyed by flag name with underscores.
 
-    `by_environment` are those that came as `ETCD_*` variables; `other_variables` are variables
-    of other programs; `program` is what runs, empty when the image decides.
+    `by_environment` names those set as `ETCD_*` variables, and `other_variables` belong
+    to other programs. `program` is the executable, or "" for the image's default.
     """
 
     values: Mapping[str, str] = field(default_factory=dict)
@@ -67,7 +67,7 @@ class SettingsReader:
     def __init__(self, service: str, notes: ImportNotes) -> None:
         self.service = service
         self.notes = notes
-        # Variables of the command without a value, and what the file says of them.
+        # Unset variables in the command, with the error message that the file gives.
         self._unset: dict[str, str] = {}
         # Variables that a shell script sets for etcd.
         self._exported: dict[str, str] = {}
@@ -136,7 +136,7 @@ class SettingsReader:
                 self._reject_invalid("environment", written)
 
     def _colon_entry(self, item: object) -> Iterator[tuple[str, str]]:
-        """`- NAME: value`: two ways of writing in one. What is meant is plain."""
+        """Reject `- NAME: value`, which mixes list and mapping syntax, but parse it."""
         pairs = item.items() if isinstance(item, Mapping) else [str(item).split(":", 1)]
         for name, value in pairs:
             text = say(
@@ -192,8 +192,10 @@ class SettingsReader:
                 return []
 
     def _word(self, key: str, written: str) -> str:
-        """Which flag a variable belongs to, and whether it may stay open, comes out
-        when the flags are read."""
+        """Interpolate a command word and record its unset variables.
+
+        Whether they are errors depends on the flag, so `_flags` decides that.
+        """
         filled = interpolate(written)
         self._unset |= dict.fromkeys(filled.missing, "") | dict(filled.error_messages)
         return note_variables(
@@ -249,7 +251,7 @@ def note_variables(
     *,
     may_be_unset: bool = False,
 ) -> str:
-    """Fill a value and say which defaults were taken; one without stops the import."""
+    """Interpolate a value, noting the defaults used and any unset variables."""
     filled = interpolate(written)
     if filled.is_invalid:
         text = say("“{value}” is not valid here.", value=quote(written, 80))
@@ -270,7 +272,7 @@ def note_variables(
 def note_missing_variable(
     notes: ImportNotes, location: tuple[str, str], name: str, error_message: str = ""
 ) -> None:
-    """`error_message` is what the file says to whoever forgot it: `${NAME:?plea}`."""
+    """Report an unset variable, with the message from `${NAME:?message}`."""
     hint = (
         say("The file says: {words}", words=quote(error_message, 200))
         if error_message
@@ -280,7 +282,7 @@ def note_missing_variable(
 
 
 def format_scalar(value: object) -> str:
-    """A scalar as Compose hands it to a container."""
+    """Format a scalar as Compose passes it to a container."""
     if isinstance(value, bool):
         return str(value).lower()
     return str(value)

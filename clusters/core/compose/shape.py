@@ -1,4 +1,4 @@
-"""Whether a document has the shape of a Compose file at all: it may be hostile."""
+"""Structure and size checks for an untrusted Compose document."""
 
 from collections.abc import Iterator, Mapping
 
@@ -16,7 +16,7 @@ _MAX_NAME_LENGTH = 100
 def read_services(
     document: object, notes: ImportNotes
 ) -> dict[str, Mapping[str, object]]:
-    """The services by their names; none when the file cannot be read as one."""
+    """Return the services by name; empty if this is not a valid Compose file."""
     if not check_structure(document, notes) or not isinstance(document, Mapping):
         return {}
     written = document.get("services")
@@ -54,7 +54,7 @@ def _bodies(
 
 
 def check_structure(document: object, notes: ImportNotes) -> bool:
-    """Keys are texts, and neither depth nor number is beyond reason."""
+    """Return whether all keys are strings and the size limits are met."""
     if not isinstance(document, Mapping):
         text = say("This is not a Compose file: it is not a YAML mapping.")
         notes.reject("", "", "compose_invalid", text)

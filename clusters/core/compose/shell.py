@@ -1,4 +1,4 @@
-"""Read a `sh -c` script whose etcd settings are known without running it."""
+"""Parser for `sh -c` scripts whose etcd settings are known without running them."""
 
 import re
 import shlex
@@ -33,7 +33,7 @@ _START = re.compile(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Script:
-    """How a script starts etcd, and the programs that it runs before."""
+    """The etcd arguments and environment of a script, and the commands run before."""
 
     arguments: Sequence[str]
     environment: Mapping[str, str]
@@ -41,17 +41,17 @@ class Script:
 
 
 def runs_etcd(word: str) -> bool:
-    """Whether the first word of a command starts etcd: Bitnami's script does, too."""
+    """Return whether a command's first word is etcd or Bitnami's run script."""
     return word.rpartition("/")[2] == "etcd" or word.endswith("/etcd/run.sh")
 
 
 def starts_etcd(script: str) -> bool:
-    """Whether a script appears to start etcd, even if it cannot be read."""
+    """Return whether a script appears to start etcd, even if it cannot be parsed."""
     return _START.search(script) is not None
 
 
 def without_wrappers(words: Sequence[str]) -> list[str]:
-    """The command without leading programs that only execute the rest of it."""
+    """Strip leading wrappers such as `exec` and `tini` from a command."""
     return list(dropwhile(_is_wrapper, words))
 
 
@@ -87,7 +87,9 @@ def read_script(words: Sequence[str], unset: Collection[str]) -> Script | None:
 
 
 def _commands(script: str) -> list[list[str]]:
-    """The words of each command; empty for pipes, redirections, jobs and subshells."""
+    """Split a script into commands; empty if it has pipes, redirects, jobs or
+    subshells.
+    """
     script = script.replace("\\\n", "")
     commands: list[list[str]] = [[]]
     position = 0

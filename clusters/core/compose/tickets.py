@@ -1,7 +1,7 @@
-"""What becomes of the discovery token in an imported file: kept, or renewed.
+"""Decision whether an imported file's discovery token is kept or renewed.
 
-Whether a token is fresh only its store can say; here it is judged by how it looks and
-by what this panel knows. The store is asked before anything starts.
+Only the store knows whether a token is unused. This module judges by the token's form
+and the panel's records; the store is checked before anything starts.
 """
 
 from collections.abc import Collection
@@ -21,16 +21,16 @@ FIELD = "discovery"
 
 
 class TokenChoice(StrEnum):
-    """What a person wants of the token in the file."""
+    """The user's choice for the token in the file."""
 
     KEEP = "keep"
     RENEW = "renew"
 
 
 def needs_renewal(result: ComposeImportResult, used: Collection[str] = ()) -> bool:
-    """Whether the file has a token, or a place for one, that cannot be kept.
+    """Return whether the file has a placeholder or a token that cannot be reused.
 
-    `used` are URLs and tokens that are known not to be fresh any more.
+    `used` are the URLs and tokens that are known to be spent.
     """
     named = result.discovery_url or result.discovery_token
     if not named:
@@ -45,10 +45,10 @@ def resolve_token(
     resources: DiscoveryResources,
     used: Collection[str] = (),
 ) -> tuple[ClusterRequest | None, tuple[Problem, ...]]:
-    """The request with its token settled, or why it cannot be kept."""
+    """Return the request with the choice applied, and any resulting problems."""
     request = result.request
     if request is None or not _has_token(request, result):
-        return request, ()  # each attempt gets a fresh one, or needs none
+        return request, ()  # a token is generated later, if needed
     if choice == TokenChoice.RENEW:
         return _with_new_token(request, result, resources), ()
     if needs_renewal(result, used):
@@ -64,8 +64,10 @@ def _has_token(request: ClusterRequest, result: ComposeImportResult) -> bool:
 def resolve_subnet(
     result: ComposeImportResult, resources: DiscoveryResources
 ) -> ComposeImportResult:
-    """A subnet that another cluster has now is left to it: the panel finds another, as
-    long as it keeps the zone that names the addresses, too."""
+    """Drop a subnet that another cluster uses, so that a free one is chosen.
+
+    This applies only if the panel manages the DNS zone with the members' addresses.
+    """
     request = result.request
     discovery = request.discovery if request else None
     if (
@@ -91,8 +93,11 @@ def resolve_subnet(
 def _with_new_token(
     request: ClusterRequest, result: ComposeImportResult, resources: DiscoveryResources
 ) -> ClusterRequest:
-    """A fresh token: from the store of the URL when it is one of this panel's, else
-    from whichever fits; that of the public service is asked of the one configured."""
+    """Request a new token.
+
+    It comes from the URL's store if the panel knows it, else from any suitable store.
+    Public tokens come from the configured service.
+    """
     if request.bootstrap == BootstrapMode.DISCOVERY_PUBLIC:
         return replace(request, discovery=DiscoveryRequest())
     name = _store_of(result, resources)
@@ -102,7 +107,7 @@ def _with_new_token(
 def _with_file_token(
     request: ClusterRequest, result: ComposeImportResult, resources: DiscoveryResources
 ) -> tuple[ClusterRequest, tuple[Problem, ...]]:
-    """A v3 token says nothing of its store, and another store would not know it."""
+    """Keep the file's token. A v3 token is valid only in its store, so find that."""
     if request.bootstrap != BootstrapMode.DISCOVERY_V3:
         return request, ()
     name = request.discovery.store or _store_of(result, resources)
@@ -125,7 +130,7 @@ def _store_of(result: ComposeImportResult, resources: DiscoveryResources) -> str
 
 
 def _origin(url: str) -> str:
-    """Without the path, in which a place for a token may make the URL none."""
+    """Strip the path, where a token placeholder could make the URL invalid."""
     scheme, _, rest = url.partition("://")
     return f"{scheme}://{rest.partition('/')[0]}"
 

@@ -1,4 +1,4 @@
-"""Variables in the values of a Compose file: `$NAME`, `${NAME:-default}`, `$$`."""
+"""Compose variable interpolation: `$NAME`, `${NAME:-default}` and `$$`."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -10,16 +10,17 @@ _OPENING = re.compile(
 )
 _MAX_DEPTH = 5
 
-# The value of a variable; None: there is none.
+# Returns a variable's value, or None if it is unset.
 Lookup = Callable[[str], str | None]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Interpolated:
-    """A value without its variables.
+    """The result of interpolating a value.
 
-    The file says `defaults` for some; `missing` have none and stay as they are written,
-    but for what `${NAME:?…}` says to whoever forgot them: that is in `error_messages`.
+    `defaults` are the default values that were used. `missing` variables have none and
+    stay in the text, except that the message of `${NAME:?message}` moves to
+    `error_messages`.
     """
 
     text: str
@@ -31,7 +32,7 @@ class Interpolated:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Part:
-    """Letters as they are written, or a variable with all that its braces hold."""
+    """Literal text, or a variable with its operator and operand."""
 
     written: str
     name: str = ""
@@ -40,9 +41,9 @@ class _Part:
 
 
 class BoundedLookup:
-    """Looks values up until they are too many letters: then it is an OverflowError.
+    """Variable lookup that raises OverflowError beyond a total length.
 
-    A short text may ask for a long value again and again.
+    A short text can reference a long value many times.
     """
 
     def __init__(self, values: Mapping[str, str], limit: int) -> None:
@@ -58,7 +59,7 @@ class BoundedLookup:
 
 
 def interpolate(text: str, depth: int = 0) -> Interpolated:
-    """Take the defaults that the file has: no environment is read for the rest."""
+    """Replace variables with the file's defaults; no environment is read."""
     parts = _parts(text) if depth <= _MAX_DEPTH else None
     if parts is None:
         return Interpolated(text=text, is_invalid=True)
@@ -74,9 +75,9 @@ def interpolate(text: str, depth: int = 0) -> Interpolated:
 
 
 def substitute_known(text: str, lookup: Lookup, depth: int = 0) -> str:
-    """Write the values that are known in place of their variables.
+    """Substitute the known variables and leave the rest to `interpolate`.
 
-    What is left is for `fill`; a `$` of a value is none of a variable.
+    A `$` in a substituted value is escaped.
     """
     parts = _parts(text) if depth <= _MAX_DEPTH else None
     if parts is None:
@@ -86,7 +87,7 @@ def substitute_known(text: str, lookup: Lookup, depth: int = 0) -> str:
 
 def _substitute_part(part: _Part, lookup: Lookup, depth: int) -> str:
     value = lookup(part.name) if part.name else None
-    # With a colon an empty value counts as none.
+    # With a colon, an empty value counts as unset.
     is_set = value is not None and bool(value or part.operator[:1] != ":")
     if part.operator.endswith("+") and value is not None:
         return substitute_known(part.rest, lookup, depth + 1) if is_set else ""
@@ -97,14 +98,14 @@ def _substitute_part(part: _Part, lookup: Lookup, depth: int) -> str:
     rest = substitute_known(part.rest, lookup, depth + 1)
     if rest == part.rest:
         return part.written
-    # A brace of a value would close the variable too early.
+    # A brace in the value would close the variable too early.
     return rest if "}" in rest else f"${{{part.name}{part.operator}{rest}}}"
 
 
 def _interpolate_part(part: _Part, depth: int) -> Interpolated:
     if not part.name:
         return Interpolated(text="$" if part.written == "$$" else part.written)
-    if part.operator.endswith("+"):  # what stands there when the variable is set
+    if part.operator.endswith("+"):  # applies only if the variable is set
         return Interpolated(text="")
     if not part.operator.endswith("-"):
         bare = f"${{{part.name}}}" if part.rest else part.written
@@ -123,7 +124,7 @@ def _interpolate_part(part: _Part, depth: int) -> Interpolated:
 
 
 def _parts(text: str) -> list[_Part] | None:
-    """None: Compose would refuse it."""
+    """Split text into literals and variables; None if Compose would reject it."""
     parts: list[_Part] = []
     position = 0
     while (start := text.find("$", position)) >= 0:
@@ -138,7 +139,7 @@ def _parts(text: str) -> list[_Part] | None:
 
 
 def _variable(text: str, start: int) -> _Part | None:
-    """The variable that begins here, or the `$$` that stands for a dollar."""
+    """Parse the variable or `$$` escape that begins at `start`."""
     found = _OPENING.match(text, start)
     if found is None:
         return None
@@ -157,7 +158,7 @@ def _variable(text: str, start: int) -> _Part | None:
 
 
 def _closing_brace(text: str, start: int) -> int:
-    """Where the brace closes that was opened before; -1: nowhere."""
+    """Return the index of the matching closing brace, or -1."""
     depth = 0
     for position in range(start, len(text)):
         if text[position] == "{":

@@ -1,4 +1,4 @@
-"""What a member mounts: its data begins anew, files of the host are not there."""
+"""Notes on a service's volumes: data starts empty, host files are not mounted."""
 
 import re
 from collections.abc import Mapping
@@ -8,7 +8,7 @@ from clusters.core.compose.variables import interpolate
 from clusters.core.text import Text, say
 
 _DRIVE = re.compile(r"[A-Za-z]:[\\/]")
-# Where programs look for settings, certificates and the time, not for data.
+# Paths for configuration, certificates and the time zone, not for data.
 _NO_DATA = ("/etc/", "/run/", "/var/run/", "/usr/", "/opt/", "/tmp", "/certs")  # noqa: S108
 _FILE = re.compile(r".*\.(ya?ml|conf|cfg|env|sh|json|pem|crt|key|cert)")
 
@@ -19,7 +19,7 @@ def note_volume(
     data_dir: str,
     notes: ImportNotes,
 ) -> None:
-    """Say what becomes of one entry of `volumes`."""
+    """Add a note for one entry of `volumes`."""
     source, target = parse_mount(written)
     if not _holds_data(target, data_dir):
         text = say(
@@ -49,7 +49,7 @@ def _new_volume_note(source: str) -> Text:
 
 
 def parse_mount(written: Mapping[str, object] | str | int) -> tuple[str, str]:
-    """Where it comes from and where it stands inside; no source: without a name."""
+    """Return a mount's source and target; the source is "" if it is anonymous."""
     if isinstance(written, Mapping):
         return str(written.get("source") or ""), str(written.get("target") or "")
     text = interpolate(str(written)).text
@@ -59,7 +59,7 @@ def parse_mount(written: Mapping[str, object] | str | int) -> tuple[str, str]:
 
 
 def is_file(path: str) -> bool:
-    """Whether it is named like a file of settings, not like a folder."""
+    """Return whether the path looks like a configuration file, not a folder."""
     return _FILE.fullmatch(path) is not None
 
 

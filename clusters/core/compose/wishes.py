@@ -1,4 +1,4 @@
-"""What a Compose file says of the cluster as a whole: image, ports, network, names."""
+"""Import of cluster-wide settings: image, ports, network and member names."""
 
 import re
 from collections.abc import Sequence
@@ -20,7 +20,7 @@ _PORT = re.compile(r":(\d{1,5})$")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Release:
-    """`image` "" is the panel's own; `version` "" is its default."""
+    """The requested image and version; "" means the panel's default."""
 
     image: str = ""
     version: str = ""
@@ -28,7 +28,7 @@ class Release:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Ports:
-    """Published ports in the order of the members; none: the panel chooses."""
+    """Published ports in member order; if empty, the panel chooses them."""
 
     client: tuple[int, ...] = ()
     peer: tuple[int, ...] = ()
@@ -36,7 +36,7 @@ class Ports:
 
 
 def member_name(service: Service, notes: ImportNotes) -> str:
-    """Its etcd name as a label: it becomes a host name."""
+    """Return the member's name as a DNS label, since it becomes a host name."""
     written = service.settings.get("name", service.name)
     name = written if written != "default" else service.name
     if is_dns_label(name) and name not in RESERVED:
@@ -58,7 +58,7 @@ def member_name(service: Service, notes: ImportNotes) -> str:
 
 
 def read_release(members: Sequence[Peer], version: str, notes: ImportNotes) -> Release:
-    """One image and one version for all; a version that was given wins."""
+    """Choose one image and version for all members; an explicit `version` wins."""
     images = {peer.service.name: peer.service.picture for peer in members}
     first = next(iter(images.values()))
     for service, image in images.items():
@@ -83,7 +83,7 @@ def read_release(members: Sequence[Peer], version: str, notes: ImportNotes) -> R
 
 
 def _image(image: ServiceImage, version: str, notes: ImportNotes) -> str:
-    """The reference to ask for; none where the panel's own image is meant."""
+    """Return the image reference to request, or "" for the panel's default."""
     if not notes.capabilities.images:
         return ""
     stays = not version or version.removeprefix("v") == image.version
@@ -97,7 +97,7 @@ def _note_image(
     service: str, service_image: ServiceImage, chosen: str, notes: ImportNotes
 ) -> None:
     if "$" in service_image.reference and not chosen:
-        return  # refused: see read_release
+        return  # see read_release
     image = quote_value(service_image.reference or say("a locally built image"))
     if not notes.capabilities.images:
         _note_installed(service, image, chosen, notes)
@@ -148,7 +148,7 @@ def _note_installed(service: str, image: Text, chosen: str, notes: ImportNotes) 
 
 
 def read_network(members: Sequence[Peer], notes: ImportNotes) -> str:
-    """The existing network that all of them are on; else the cluster makes its own."""
+    """Return the external network that all members share, or "" for a new one."""
     if not notes.capabilities.networks:
         return ""
     shared = [
@@ -183,7 +183,7 @@ def read_network(members: Sequence[Peer], notes: ImportNotes) -> str:
 
 
 def read_ports(members: Sequence[Peer], notes: ImportNotes) -> Ports:
-    """Which ports of the host are published, and at which address of it."""
+    """Return the published host ports and their bind address."""
     client = _read_ports_for(members, "listen_client_urls", CLIENT_PORT, notes)
     peer = _read_ports_for(members, "listen_peer_urls", PEER_PORT, notes)
     if {*client} & {*peer}:
@@ -194,7 +194,7 @@ def read_ports(members: Sequence[Peer], notes: ImportNotes) -> Ports:
 
 
 def _note_other_ports(service: Service, notes: ImportNotes) -> None:
-    """Ports of others that share the container, or that etcd has for its metrics."""
+    """Note ports other than the client and peer port, such as that for metrics."""
     known = {
         _listen_port(service, "listen_client_urls", CLIENT_PORT),
         _listen_port(service, "listen_peer_urls", PEER_PORT),
@@ -250,12 +250,12 @@ def _read_ports_for(
 
 
 def published_client_port(service: Service) -> int:
-    """Where the host finds it; 0 when the file does not say."""
+    """Return the client port on the host, or 0 if the file sets none."""
     return _published_port(service, "listen_client_urls", CLIENT_PORT)
 
 
 def _published_port(service: Service, setting: str, default_port: int) -> int:
-    """The port of the host; 0 when none is named."""
+    """Return the host port for a listen setting, or 0 if the file sets none."""
     inside = _listen_port(service, setting, default_port)
     if service.networks.is_host:
         return inside
@@ -272,7 +272,7 @@ def _listen_port(service: Service, setting: str, default_port: int) -> int:
 
 
 def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:
-    """The one IPv4 address that all ports name; else loopback."""
+    """Return the IPv4 address that all ports share, or else loopback."""
     found = {address for peer in members for address in _addresses(peer.service)}
     if not found:
         return LOOPBACK

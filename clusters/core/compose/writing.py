@@ -1,10 +1,9 @@
-"""A cluster as a Compose file that runs without the panel.
+"""Export of a cluster as a Compose file that runs without the panel.
 
-Volumes have the names that the panel gave them and are not external: Compose takes
-those that are there, with their data, and makes them where there are none. Networks
-are otherwise: Compose refuses one that somebody else made, so it makes its own; no
-identity depends on that. Containers have no fixed name, for the panel's may still be
-there, stopped, under theirs.
+Volumes keep the panel's names and are not external, so Compose reuses existing ones
+with their data and creates missing ones. Compose rejects a network that it did not
+create, so it creates its own; no ID depends on that. Containers have no fixed name,
+because the panel's stopped containers may still hold those names.
 """
 
 from typing import Any
@@ -20,7 +19,7 @@ NETWORK = "net"
 def export_compose(
     spec: ClusterSpec, *, repository: str = "", host: str = ""
 ) -> dict[str, Any]:
-    """The file, as data; of the members on one host when it is named."""
+    """Return the Compose document, limited to the members on `host` if given."""
     members = spec.on(host) if host else spec.members
     file = {
         "name": spec.name,
@@ -45,10 +44,10 @@ def export_compose(
 
 
 def compose_up_command(spec: ClusterSpec, file: str = "") -> str:
-    """What one types to start it.
+    """Return the shell command that starts the exported file.
 
-    Members whose addresses a zone names keep their subnet, which no two networks may
-    have: that of the panel goes first.
+    Members whose addresses are in a DNS zone keep their subnet. Two networks cannot
+    share a subnet, so the panel's network is removed first.
     """
     up = f"docker compose{f' -f {file}' if file else ''} up -d"
     if spec.owns_network and network_subnet(spec):
@@ -57,11 +56,11 @@ def compose_up_command(spec: ClusterSpec, file: str = "") -> str:
 
 
 def build_service(container: Container, volume: str) -> dict[str, Any]:
-    """The service that is this container; the file knows its volume by a key."""
+    """Return the service for a container; `volume` is its volume's key in the file."""
     return {
         "image": container.image,
         **_network_keys(container),
-        # No entry point of the image comes before etcd.
+        # Bypass the image's entry point.
         "entrypoint": [],
         "command": list(container.command),
         "volumes": [f"{volume}:{DATA_DIR}"],
@@ -72,7 +71,7 @@ def build_service(container: Container, volume: str) -> dict[str, Any]:
 
 
 def _network_keys(container: Container) -> dict[str, Any]:
-    """Where it is reached: on a network of containers, or as a process would be."""
+    """Return the networking keys; a former process uses the host's network."""
     if not container.network:
         return {"network_mode": "host"}
     address = {"ipv4_address": container.address} if container.address else {}
@@ -115,7 +114,7 @@ def _volume_key(member: MemberSpec) -> str:
 
 
 def escape_dollars(value: Any) -> Any:
-    """Compose looks for variables in every text; `$$` is a plain dollar."""
+    """Double each `$`, because Compose interpolates variables in every string."""
     match value:
         case str():
             return value.replace("$", "$$")

@@ -1,7 +1,7 @@
-"""Explain a member's last lines: which cause they name, and what to do about it.
+"""Diagnosis of a member's failure from the last lines of its log.
 
-etcd ends every failed start with "discovery failed", in static clusters too; so the
-`error` field of a line decides before its `msg`, and the last word before earlier ones.
+etcd ends every failed start with "discovery failed", even in static clusters. So a
+line's `error` field takes precedence over its `msg`, and later lines over earlier ones.
 """
 
 import re
@@ -19,10 +19,10 @@ from clusters.core.diagnosis.causes import (
 from clusters.core.diagnosis.log_lines import parse_json_entry
 from clusters.core.text import Text
 
-# A failed discovery is told in detail, and often names a general cause inside.
+# Discovery causes come first: their detailed messages often contain a general one.
 ALL_CAUSES = (*DISCOVERY_CAUSES, *CAUSES, *DATA_CAUSES, *PROCESSOR_CAUSES)
 
-# No start mends these.
+# Causes that a restart cannot fix.
 PERMANENT_CAUSES = frozenset(
     {
         "data_damaged",
@@ -33,16 +33,16 @@ PERMANENT_CAUSES = frozenset(
     }
 )
 
-# A panic has up to 60 lines of stack after what it says, and a start 30 before.
+# A panic prints up to 60 stack lines after its message, and startup 30 before it.
 LINES_TO_READ = 200
 _LINES_TO_SHOW = 40
 
-# What a start writes first: etcd 3.5 and later, and 3.4.
+# The first message at startup: in etcd 3.5 and later, and in 3.4.
 _STARTUP_MESSAGES = ("Running: ", "configuring peer listeners")
 _VARIABLE = re.compile(r"environment variable")
 _PRE_STARTUP = re.compile(r"environment variable|Running http and grpc server")
 _FATAL = frozenset({"error", "dpanic", "panic", "fatal"})
-# etcd's own client warns in its own format, of what it tries again.
+# etcd's gRPC client logs its retries in its own format.
 _CLIENT = re.compile(r"(?:INFO|WARNING): \[core\]")
 _CONNECT_ATTEMPT = re.compile(r"failed to connect to \{Addr: \"(?P<address>[^\"]+)")
 _STACK = re.compile(r"goroutine \d+ (?:gp=\S+ .*)?\[")
@@ -53,7 +53,7 @@ _SKIPPED_FIELDS = frozenset(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Explanation:
-    """What the log says to somebody who knows etcd, and the line that says it."""
+    """A diagnosed cause, the advice for it and the log line that shows it."""
 
     code: str
     cause: Text
@@ -65,7 +65,7 @@ class Explanation:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Line:
-    """One line: its weight, its error, and all of its words."""
+    """A parsed log line: its severity, its error field and its searchable text."""
 
     raw: str
     is_final: bool
@@ -75,7 +75,7 @@ class _Line:
 
 
 def explain_log(lines: Sequence[str]) -> Explanation | None:
-    """The cause that the last lines of a member name, if it is a known one."""
+    """Return the known cause that a member's last log lines show, if any."""
     read = _last_run([_parse_line(line, stack) for line, stack in _with_stacks(lines)])
     for line, cause in _in_priority_order(_last_attempts(read)):
         found = cause.pattern.search(line.error) or cause.pattern.search(line.text)
@@ -92,13 +92,13 @@ def explain_log(lines: Sequence[str]) -> Explanation | None:
 
 
 def explain_logs(logs: Iterable[Sequence[str]]) -> Explanation | None:
-    """The cause that one of several members names: why it ended before why it waits."""
+    """Return a cause from several members' logs, preferring exits over waits."""
     found = [explanation for log in logs if (explanation := explain_log(log))]
     return min(found, key=lambda explanation: explanation.is_wait, default=None)
 
 
 def select_evidence(lines: Sequence[str], found: Explanation | None) -> tuple[str, ...]:
-    """The last lines as people want to see them, with the one that says the cause."""
+    """Return the last lines for display, including the one that shows the cause."""
     entries = without_stacks(lines)
     shown = entries[-_LINES_TO_SHOW:]
     if found is None or found.line in shown or found.line not in entries:
@@ -107,12 +107,12 @@ def select_evidence(lines: Sequence[str], found: Explanation | None) -> tuple[st
 
 
 def without_stacks(lines: Sequence[str]) -> tuple[str, ...]:
-    """The lines without what Go prints of its stack after a panic."""
+    """Return the lines without Go stack traces."""
     return tuple(line for line, _ in _with_stacks(lines))
 
 
 def _with_stacks(lines: Sequence[str]) -> list[tuple[str, list[str]]]:
-    """Each line, with the lines of the stack that Go printed below it."""
+    """Pair each line with the Go stack trace printed below it."""
     entries: list[tuple[str, list[str]]] = []
     in_stack = False
     for line in filter(str.strip, lines):
@@ -127,7 +127,7 @@ def _with_stacks(lines: Sequence[str]) -> list[tuple[str, list[str]]]:
 
 
 def _in_priority_order(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
-    """Why it ended comes first, the last word first; then what it only warned of."""
+    """Yield (line, cause) pairs to try: fatal lines newest first, then warnings."""
     for line in reversed(lines):
         if line.is_final:
             yield from ((line, cause) for cause in ALL_CAUSES if not cause.is_wait)
@@ -161,7 +161,7 @@ def _parse_line(line: str, stack: Sequence[str]) -> _Line:
 
 
 def _last_run(lines: list[_Line]) -> list[_Line]:
-    """A log goes on over restarts; what ended an earlier run does not matter now."""
+    """Return the lines of the latest run only, since a log spans restarts."""
     for prefix in _STARTUP_MESSAGES:
         starts = [n for n, line in enumerate(lines) if line.text.startswith(prefix)]
         if starts:
@@ -170,7 +170,7 @@ def _last_run(lines: list[_Line]) -> list[_Line]:
 
 
 def _last_attempts(lines: list[_Line]) -> list[_Line]:
-    """Of the tries to reach one address, only the last says how it is now."""
+    """Keep only the last connection attempt for each address."""
     attempts = [_CONNECT_ATTEMPT.search(line.text) for line in lines]
     last = {found["address"]: n for n, found in enumerate(attempts) if found}
     return [
@@ -181,7 +181,7 @@ def _last_attempts(lines: list[_Line]) -> list[_Line]:
 
 
 def _variable_warnings(before: list[_Line]) -> Iterator[_Line]:
-    """What a start says of its variables, before it says that it starts."""
+    """Yield the environment variable messages logged just before startup."""
     for line in reversed(before):
         if not _PRE_STARTUP.search(line.text):
             return

@@ -1,7 +1,7 @@
-"""What etcd says when something is wrong, the sentences it stands for, and the button.
+"""Known etcd error messages, with an explanation and a remedy for each.
 
-The messages are those of etcd 3.4 to 3.7. Where two patterns match, the first one wins.
-Named groups of a pattern become values of its sentences.
+The messages are those of etcd 3.4 to 3.7. If two patterns match, the first wins. A
+pattern's named groups become the parameters of its messages.
 """
 
 import re
@@ -13,10 +13,10 @@ from clusters.core.text import NOTHING, Text, say
 
 
 class Remedy(StrEnum):
-    """What the panel can do about a cause; a door offers it as a link or a button."""
+    """A fix that the panel can offer for a cause, as a link or a button."""
 
     NONE = ""
-    # The operation again, with what it makes anew: a fresh token, the missing parts.
+    # Rerun the operation, which gets a new token and creates the missing parts.
     RETRY = "retry"
     DELETE_AND_CREATE = "delete_and_create"
     CHOOSE_OTHER_PORTS = "choose_other_ports"
@@ -28,10 +28,11 @@ class Remedy(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """One thing etcd says.
+    """A known etcd log message and its explanation.
 
-    `is_wait`: the member goes on, but waits because of it. `only_if_fatal`: etcd writes
-    the same words where all goes well; they count only when the member ended with them.
+    `is_wait` means the member keeps running but is blocked. `only_if_fatal` means etcd
+    also logs the message in normal operation, so it counts only if the member exited
+    with it.
     """
 
     code: str
@@ -47,7 +48,7 @@ class Cause:
         object.__setattr__(self, "pattern", re.compile(self.regex, re.DOTALL))
 
 
-# Why a member does not start or serve
+# Startup and serving failures
 
 _DELETE_AND_RETRY = say("Delete the cluster and create it again.")
 
@@ -208,7 +209,7 @@ CAUSES = (
 )
 
 
-# Its data, its certificates, its connections to peers
+# Data, certificates and peer connections
 
 DATA_CAUSES = (
     Cause(
@@ -281,7 +282,7 @@ DATA_CAUSES = (
         say("The member has an https URL but no certificate."),
         say("Configure a certificate and a key, or use http."),
     ),
-    # It runs, but waits
+    # The member runs but is blocked
     Cause(
         "cluster_id_mismatch",
         r"cluster ID mismatch",
@@ -319,7 +320,7 @@ DATA_CAUSES = (
 )
 
 
-# A processor that etcd is not made for, or refuses
+# Unsupported processor architectures
 
 PROCESSOR_CAUSES = (
     Cause(
@@ -345,7 +346,7 @@ PROCESSOR_CAUSES = (
         say("Choose etcd 3.5 or newer."),
         remedy=Remedy.CHOOSE_VERSION,
     ),
-    # Some releases write “is set” when it is not; they do so at the level of errors.
+    # Some releases log “is set” when it is not, at error level.
     Cause(
         "processor_not_supported",
         r"(?:platform without ETCD_UNSUPPORTED_ARCH=|architecture since"
@@ -359,8 +360,8 @@ PROCESSOR_CAUSES = (
 )
 
 
-# Why members do not find one another. etcd adds "discovery token was already used" to
-# almost all of these, even when there was no token, so that line is not a cause here.
+# Discovery failures. etcd adds "discovery token was already used" to almost all of
+# them, even without a token, so that line is not treated as a cause.
 
 _NEW_TOKEN = say("Create the cluster again: each attempt gets a new token.")
 _SEE_OTHERS = say("Check that the other members are running.")
@@ -410,7 +411,7 @@ DISCOVERY_CAUSES = (
     ),
     Cause(
         "discovery_size_invalid",
-        # A size of zero has no words with v2: only the stack of the panic shows it.
+        # v2 logs no message for a size of zero: only the panic's stack shows it.
         r"size key is bad"
         r"|SIGSEGV: .*etcdserver\.(?:startNode|bootstrapRaftFromCluster)\(",
         say("The cluster size stored for the token is not a valid number."),
@@ -451,9 +452,9 @@ DISCOVERY_CAUSES = (
         remedy=Remedy.RETRY,
     ),
     Cause(
-        # Once it registers, a member tries again only while it waits for the others.
+        # After registering, a member retries only while it waits for the others.
         "discovery_broke_off",
-        # A login to a v3 store may end so too; there gRPC says why, and that counts.
+        # A failed v3 store login can end the same way; gRPC's own reason wins then.
         r"failed to join discovery cluster \((?P<words>[^)\"]*"
         r"(?:EOF|refused|reset|timed? ?out|unreachable|unavailable)[^)\"]*"
         r"|context deadline exceeded(?=\) discovery-token=https?:))\)",
@@ -563,7 +564,7 @@ DISCOVERY_CAUSES = (
         only_if_fatal=True,
         remedy=Remedy.RETRY,
     ),
-    # The store cannot be asked; the member keeps trying, but for a wrong password
+    # The store is unavailable; the member keeps trying unless the password is wrong
     Cause(
         "discovery_login_refused",
         r"authentication failed, invalid user ID or password"
@@ -585,7 +586,7 @@ DISCOVERY_CAUSES = (
     ),
     Cause(
         "discovery_wants_tls",
-        # A reset, when it closes before it has read all that was sent.
+        # The connection is reset if the store closes it with unread data.
         _DIAL_ERROR + r".*?error reading server preface: "
         r"(?:EOF|(?:read tcp \S+ read: )?connection reset by peer)",
         say("The discovery store closes the connection. It probably expects TLS."),

@@ -1,4 +1,4 @@
-"""Describe how a member ended, by the exit code that its host reports."""
+"""Descriptions of how a member exited, based on its exit code."""
 
 import signal
 
@@ -7,12 +7,12 @@ from clusters.core.text import Text, say
 
 # Shells and engines add this to the number of a signal.
 _SIGNAL_OFFSET = 128
-# The exit code that an engine records for a container whose end it did not see.
+# The exit code that an engine records when it did not observe the container's exit.
 _UNOBSERVED_EXIT = 255
 
 
 def describe_exit(instance: ObservedInstance) -> Text:
-    """One sentence; a code that says more than a number is translated."""
+    """Describe the exit in one sentence, interpreting well-known codes."""
     code = instance.exit_code
     if code is None:
         return say("The exit code is unknown.")
@@ -43,5 +43,5 @@ _SIGNALS = {
 
 
 def format_exit_time(instance: ObservedInstance) -> str:
-    """The time in UTC, to the second; empty when it is unknown."""
+    """Return the exit time in UTC, to the second, or "" if it is unknown."""
     return instance.ended_at[:19].replace("T", " ")

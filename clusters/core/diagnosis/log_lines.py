@@ -1,4 +1,4 @@
-"""Read the log lines of etcd: JSON since 3.5, and its old text format in 3.4."""
+"""Parser for etcd log lines: JSON since 3.5, and the text format of 3.4."""
 
 import json
 import re
@@ -45,10 +45,10 @@ _LEVELS = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LogLine:
-    """One line: when, how grave, what it says, and its other fields in `details`.
+    """A log line: time, level, message and the remaining fields in `details`.
 
-    A line that is none of etcd's has only its `message`. `day` is empty when it is that
-    of the line before.
+    A line in an unknown format has only a `message`. `day` is empty if it is the same
+    as on the previous line.
     """
 
     message: str
@@ -61,14 +61,14 @@ class LogLine:
 
     @property
     def severity(self) -> str:
-        """Its level as info, warn or error."""
+        """Return the level reduced to info, warn or error."""
         if self.level in {"", "debug", "info"}:
             return "info"
         return "warn" if self.level == "warn" else "error"
 
 
 def read_lines(lines: Iterable[str]) -> Iterator[LogLine]:
-    """The lines in their order; each day is named once."""
+    """Parse the lines in order, setting `day` only where it changes."""
     day = ""
     for line in map(read_line, lines):
         yield replace(line, day="") if line.day == day else line
@@ -81,7 +81,7 @@ def read_line(raw: str) -> LogLine:
 
 
 def parse_json_entry(line: str) -> Mapping[str, Any] | None:
-    """The fields of a line of JSON; an engine may have put its time before it."""
+    """Return the fields of a JSON line, which may follow an engine's timestamp."""
     start = line.find("{")
     try:
         entry = json.loads(line[start:]) if start >= 0 else None

@@ -1,6 +1,6 @@
-"""The DNS zone by which members find one another: its names and its records.
+"""Names and records of the DNS zone used for SRV discovery.
 
-All names are without a trailing dot, and in lower case, except in lines of a zone file.
+Names are lowercase and have no trailing dot, except in zone file lines.
 """
 
 import ipaddress
@@ -12,12 +12,12 @@ from clusters.core.meeting import AddressRecord, SrvRecord
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say
 
-# RFC 1035 and RFC 1123: 63 bytes a label, 253 a name.
+# RFC 1035 and RFC 1123: at most 63 bytes per label and 253 per name.
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 MAX_NAME_LENGTH = 253
 # The longest label is that of the https set: _etcd-server-ssl-NAME.
 MAX_SERVICE_NAME_LENGTH = 63 - len("_etcd-server-ssl-")
-# Room for the longest record below it: a service of the longest name, and _tcp.
+# Leaves space for the longest record name: a full service label plus _tcp.
 MAX_DOMAIN_LENGTH = MAX_NAME_LENGTH - 63 - len("._tcp.")
 
 DEFAULT_TTL = 60
@@ -26,7 +26,7 @@ DNS_PORT = 53
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ZoneMember:
-    """What the zone says of one member."""
+    """One member's name, address and ports in the zone."""
 
     name: str
     fqdn: str
@@ -37,7 +37,7 @@ class ZoneMember:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Zone:
-    """The members that one domain leads to, under one service name or none."""
+    """The members published under one domain and an optional service name."""
 
     domain: str
     members: tuple[ZoneMember, ...]
@@ -45,17 +45,17 @@ class Zone:
 
     @property
     def server_name(self) -> str:
-        """Where etcd looks for peers that speak http."""
+        """Return the SRV name of http peers."""
         return self._service("server")
 
     @property
     def https_name(self) -> str:
-        """Where etcd looks for peers that speak https; it adds up what both say."""
+        """Return the SRV name of https peers; etcd combines them with the http ones."""
         return self._service("server-ssl")
 
     @property
     def client_name(self) -> str:
-        """Where etcdctl --discovery-srv looks."""
+        """Return the SRV name that etcdctl --discovery-srv queries."""
         return self._service("client")
 
     def _service(self, kind: str) -> str:
@@ -65,11 +65,11 @@ class Zone:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ObservedZone:
-    """What one name server said of a zone.
+    """One name server's answers for a zone.
 
-    A name it knows nothing of has no records here. `refused` are the names that it
-    would not speak of, each with its word for that, such as SERVFAIL. A server that
-    gave no answer at all has a `code`, and says `why`.
+    Unknown names have no records here. `refused` maps names that the server would not
+    resolve to its response code, such as SERVFAIL. If it did not answer at all, `code`
+    and `why` are set.
     """
 
     srv: Mapping[str, tuple[SrvRecord, ...]] = field(default_factory=dict)
@@ -81,12 +81,12 @@ class ObservedZone:
 
 
 def normalize_domain(written: str) -> str:
-    """A domain as the panel keeps it: one trailing dot says nothing."""
+    """Return the domain in lowercase, without a trailing dot."""
     return written.strip().lower().removesuffix(".")
 
 
 def domain_problem(written: str) -> Text | None:
-    """Why members cannot meet below this domain."""
+    """Return why the domain cannot be used for discovery, or None."""
     domain = normalize_domain(written)
     labels = domain.split(".")
     if not domain:
@@ -111,7 +111,7 @@ def domain_problem(written: str) -> Text | None:
 
 
 def service_name_problem(written: str) -> Text | None:
-    """Why etcd cannot look for a service of this name; none is fine."""
+    """Return why the optional SRV service name is invalid, or None."""
     if not written:
         return None
     if len(written) > MAX_SERVICE_NAME_LENGTH or not _LABEL.fullmatch(written):
@@ -130,7 +130,7 @@ def service_name_problem(written: str) -> Text | None:
 
 
 def name_server_problem(written: str) -> Text | None:
-    """Why a member cannot be given this name server."""
+    """Return why members cannot use this name server, or None."""
     if not _is_address(written):
         return say(
             "“{address}” is not an IP address. Members use port 53 of a name server's "
@@ -141,7 +141,7 @@ def name_server_problem(written: str) -> Text | None:
 
 
 def server_records(zone: Zone) -> tuple[SrvRecord, ...]:
-    """Where each member's peer port is: what a first start needs."""
+    """Return the SRV records of the peer ports, which bootstrap needs."""
     return tuple(
         SrvRecord(name=zone.server_name, target=m.fqdn, port=m.peer_port)
         for m in zone.members
@@ -149,7 +149,7 @@ def server_records(zone: Zone) -> tuple[SrvRecord, ...]:
 
 
 def client_records(zone: Zone) -> tuple[SrvRecord, ...]:
-    """Where each member's client port is: what etcdctl --discovery-srv needs."""
+    """Return the SRV records of the client ports, for etcdctl --discovery-srv."""
     return tuple(
         SrvRecord(name=zone.client_name, target=m.fqdn, port=m.client_port)
         for m in zone.members
@@ -157,13 +157,13 @@ def client_records(zone: Zone) -> tuple[SrvRecord, ...]:
 
 
 def address_records(zone: Zone) -> tuple[AddressRecord, ...]:
-    """Where each name is; members of one machine may share a name."""
+    """Return the A records; members on one machine may share a name."""
     named = {(m.fqdn, m.address): None for m in zone.members}
     return tuple(AddressRecord(name=name, address=at) for name, at in named)
 
 
 def zone_lines(zone: Zone, ttl: int = DEFAULT_TTL) -> tuple[str, ...]:
-    """The records as lines of a zone file; they fit any file, whatever its origin."""
+    """Return the records as zone file lines with absolute names."""
     services = (*server_records(zone), *client_records(zone))
     return (
         *(
@@ -183,8 +183,7 @@ def _is_address(text: str) -> bool:
 
 
 def build_zone(spec: ClusterSpec) -> Zone:
-    """The records that etcd and its clients look for, also of a member that is being
-    replaced."""
+    """Return the zone of a cluster, including members that are being replaced."""
     return Zone(
         domain=spec.ticket.domain,
         service_name=spec.ticket.service_name,

@@ -1,19 +1,19 @@
-"""The files of the name server that the panel runs for a cluster: CoreDNS."""
+"""Configuration files of the CoreDNS server that the panel runs for a cluster."""
 
 from clusters.core.dns import Zone, zone_lines
 
 TTL = 30
-# The default of earlier panels: a lost name server comes back from it without a pull.
+# Default of earlier panel versions; a lost server is recreated from it without a pull.
 OLD_DNS_IMAGE = "coredns/coredns:1.14.0"
 COREFILE_PATH = "/etc/coredns/Corefile"
 ZONE_PATH = "/etc/coredns/zone"
 
 
 def corefile(domain: str, zone_path: str = ZONE_PATH) -> str:
-    """Answer for the domain; ask the machine's own name servers for all the rest.
+    """Return a Corefile that serves the domain and forwards all other queries.
 
-    The container of this server is not told to ask itself, so its /etc/resolv.conf
-    leads to the engine and from there to the machine: no question comes back.
+    The server's container does not use itself as resolver. Its /etc/resolv.conf leads
+    to the engine and then to the machine, so queries cannot loop.
     """
     return (
         f"{domain}:53 {{\n"
@@ -28,7 +28,7 @@ def corefile(domain: str, zone_path: str = ZONE_PATH) -> str:
 
 
 def zone_file(zone: Zone, serial: int, dns_address: str) -> str:
-    """The zone with its own name server, whose name no member can have."""
+    """Return the zone file, with an NS name that no member can have."""
     domain, name_server = f"{zone.domain}.", f"ns.dns.{zone.domain}."
     timers = f"{serial} 3600 600 86400 {TTL}"
     lines = (

@@ -1,4 +1,4 @@
-"""Compare what name servers say of a zone with what its members will need."""
+"""Comparison of name server answers with the records that a cluster needs."""
 
 from collections.abc import Iterator, Mapping
 
@@ -15,11 +15,11 @@ from clusters.core.text import Value, say
 def zone_findings(
     zone: Zone, observed: Mapping[str, ObservedZone]
 ) -> tuple[Finding, ...]:
-    """What each name server says, by its address; a member may ask any of them."""
+    """Check the answers of every name server, since a member may query any."""
     answering = {
         server: answer for server, answer in observed.items() if not answer.code
     }
-    # A member waits for a silent server, and then asks the next.
+    # If a server does not answer, a member times out and tries the next.
     level = FindingLevel.WARN if answering else FindingLevel.BLOCK
     unresponsive = tuple(
         Finding(
@@ -48,7 +48,7 @@ def zone_findings(
 def compare_zone(
     zone: Zone, observed: ObservedZone, server: str
 ) -> tuple[Finding, ...]:
-    """Target, address and port of each record, one by one."""
+    """Compare the target, address and port of each record from one server."""
     findings = (
         *_record_findings(zone, observed, server),
         *https_findings(zone, observed, server),
@@ -59,7 +59,7 @@ def compare_zone(
 
 
 def _comparison_key(zone: Zone, observed: ObservedZone) -> str:
-    """What decides a first start, to be compared between servers."""
+    """Return the records that affect bootstrap, for comparing servers."""
     services = [
         observed.srv.get(name, ()) for name in (zone.server_name, zone.https_name)
     ]

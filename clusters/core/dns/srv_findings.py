@@ -1,8 +1,8 @@
-"""Compare the SRV records of a zone with the members they should lead to.
+"""Comparison of a zone's SRV records with the planned members.
 
-At a first start etcd takes every SRV record whose target has an address for a member.
-One that is missing, too much or wrong ends in a smaller cluster, in one with a member
-that never comes, or in none.
+At bootstrap, etcd treats every SRV record whose target has an address as a member. A
+missing, extra or wrong record yields a smaller cluster, a member that never joins, or
+no cluster at all.
 """
 
 from collections import Counter
@@ -19,7 +19,7 @@ _REMOVE_ADVICE = say("Remove it, or use a different service name for this cluste
 def blocking_finding(
     server: str, name: str, code: str, text: Text, advice: Text
 ) -> Finding:
-    """A finding about one name, said by one name server, that stops a create."""
+    """Return a finding about one DNS name that blocks the create."""
     return Finding(
         code=code,
         level=FindingLevel.BLOCK,
@@ -30,7 +30,7 @@ def blocking_finding(
 
 
 def srv_findings(zone: Zone, observed: ObservedZone, server: str) -> Iterator[Finding]:
-    """What is wrong with the records by which members find their peers."""
+    """Yield findings for missing, wrong, duplicate and extra peer records."""
     records = observed.srv.get(zone.server_name, ())
     targets = Counter((record.target, record.port) for record in records)
     yield from (
@@ -60,7 +60,7 @@ def srv_findings(zone: Zone, observed: ObservedZone, server: str) -> Iterator[Fi
 def https_findings(
     zone: Zone, observed: ObservedZone, server: str
 ) -> Iterator[Finding]:
-    """Records of https peers beside those of http peers: etcd adds them up."""
+    """Yield a finding for https peer records, which etcd adds to the http ones."""
     name = zone.https_name
     records = observed.srv.get(name, ())
     resolvable = [record for record in records if observed.addresses.get(record.target)]
@@ -86,7 +86,7 @@ def https_findings(
 def _find_mistyped_record(
     member: ZoneMember, extra: Sequence[SrvRecord], observed: ObservedZone
 ) -> SrvRecord | None:
-    """The record that somebody wrote for this member, but with a mistake."""
+    """Return the extra record that was probably meant for this member."""
     for record in extra:
         if record.target == member.fqdn:
             return record

@@ -1,4 +1,4 @@
-"""A plan: a graph of steps from the observed to the desired state, that prints."""
+"""Plans: graphs of steps that lead from the observed to the desired state."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -8,13 +8,13 @@ from typing import Any, Self
 from clusters.core.spec import MemberSpec
 from clusters.core.text import Text
 
-# The version of the step kinds and their meaning. A plan frozen by another version of
-# the panel is not continued.
+# Version of the step kinds and their meaning. A plan frozen under another version is
+# not resumed.
 PLAN_VERSION = 1
 
 
 class StepKind(StrEnum):
-    """The whole vocabulary of changes; each is one call to the outside."""
+    """All kinds of steps; each makes one external call."""
 
     CHECK_HOST = "check_host"
     CHECK_DISCOVERY = "check_discovery"
@@ -74,9 +74,9 @@ class StepKind(StrEnum):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Step:
-    """One change and its cause. `needs` names steps that must be done before it.
+    """One change and its cause. `needs` has the keys of its prerequisite steps.
 
-    `turn` tells steps of one kind on one target apart: the first, the second and so on.
+    `turn` numbers repeated steps of the same kind and target, starting at 1.
     """
 
     kind: StepKind
@@ -121,10 +121,10 @@ Plan = tuple[Step, ...]
 
 
 def member_step(member: MemberSpec, kind: StepKind, cause: Text) -> Step:
-    """A step about one member, on its host."""
+    """Return a step for one member, on its host."""
     return Step(kind=kind, target=member.name, host=member.host, cause=cause)
 
 
 def format_plan(plan: Iterable[Step]) -> str:
-    """One line a step: target, verb and cause."""
+    """Format a plan with one line per step: kind, target and cause."""
     return "\n".join(str(step) for step in plan)

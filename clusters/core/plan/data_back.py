@@ -1,4 +1,4 @@
-"""Take a restore back that did not succeed: the members have their old data again."""
+"""Rollback of a failed restore, which returns members to their pre-restore data."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -20,8 +20,7 @@ from clusters.core.topology import quorum
 def restore_rollback_target(
     current: ClusterSpec, planned: ClusterSpec, stopped: Collection[str]
 ) -> ClusterSpec:
-    """The definition as it still is, for the members that were stopped; what was
-    restored is to go."""
+    """Return the rollback definition, with the restored volumes marked for removal."""
     known = {old.volume for old in current.old_data}
     known |= {current.volume(member) for member in current.peers}
     new = (
@@ -33,8 +32,11 @@ def restore_rollback_target(
 
 
 def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """The members as they were, with the data that they had; all together, for none
-    serves alone. Whose data was gone before stays away."""
+    """Plan restarting the stopped members on their previous data.
+
+    They start together, since none can serve alone. Members whose data was already lost
+    stay down.
+    """
     stopped = {member.name for member in spec.about}
     found = members_with_instance(spec, observed)
     existing = [m for m in found if m.name in stopped]
@@ -61,7 +63,7 @@ def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_keep_restored(spec: ClusterSpec) -> Plan:
-    """In place of a rollback, once the restored members may have served."""
+    """Plan keeping the restored data, once its members may have served clients."""
     return in_phases(([commit_step(spec)], restart_policy_steps(spec, spec.voters)))
 
 

@@ -1,4 +1,4 @@
-"""How the steps of an operation change the definition of a cluster."""
+"""Updates to a cluster's definition as the steps of an operation succeed."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -9,18 +9,18 @@ from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 
 
 def with_member(spec: ClusterSpec, member: MemberSpec) -> ClusterSpec:
-    """The definition with this member in place of the one of its name."""
+    """Return the definition with the member of the same name replaced."""
     members = tuple(member if m.name == member.name else m for m in spec.members)
     return replace(spec, members=members)
 
 
 def with_computed_size(spec: ClusterSpec) -> ClusterSpec:
-    """The definition with the size that its members make."""
+    """Return the definition with `size` recomputed from its members."""
     return replace(spec, size=sum(member.counts for member in spec.peers))
 
 
 def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:
-    """The definition after a step has succeeded."""
+    """Return the definition after a step has succeeded."""
     if step.kind == StepKind.COMMIT_OPTIONS:
         following = min(step.turn, len(spec.rounds) - 1)
         return replace(spec, options=spec.rounds[following])
@@ -50,12 +50,12 @@ def _member_after_step(
 
 
 def as_departed(member: MemberSpec) -> MemberSpec:
-    """One that etcd has forgotten, and that nobody is to start again."""
+    """Mark a member as removed from etcd, so that it is never started again."""
     return replace(member, role=Role.LEARNER, etcd_id="", counts=False)
 
 
 def _without_member(spec: ClusterSpec, member: MemberSpec, volume: str) -> ClusterSpec:
-    """Data that it has left is kept for a while."""
+    """Remove a member, retaining its volume as old data."""
     old = OldData(member=member.name, host=member.host, volume=volume)
     members = tuple(m for m in spec.members if m.name != member.name)
     old_data = (*spec.old_data, *([old] if volume else []))

@@ -11,13 +11,12 @@ from clusters.core.text import Text, say
 
 # The target of the step that pulls the image of the cluster's own name server.
 DNS_IMAGE = "dns"
-# Its key among the pinned images, whose other keys are host names; no host has this
-# name.
+# Key of the DNS image among the pinned images; it cannot collide with a host name.
 DNS_PIN = ":dns"
 
 
 def get_discovery_target(spec: ClusterSpec) -> str:
-    """Where members meet, by the name under which people know it."""
+    """Return the display name of the discovery store, service or domain."""
     config = spec.ticket
     return config.store or config.service or config.domain or origin_of(config.url)
 
@@ -34,7 +33,7 @@ def discovery_check_steps(spec: ClusterSpec) -> Iterator[Step]:
 def discovery_setup_steps(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> Iterator[Step]:
-    """What must be there before the first member starts."""
+    """Yield the steps that must finish before the first member starts."""
     if spec.bootstrap in BY_REGISTRY:
         cause = say("members register with this token, which only this cluster uses")
         target = get_discovery_target(spec)
@@ -83,10 +82,10 @@ def discovery_removal_steps(spec: ClusterSpec, cause: Text) -> Iterator[Step]:
 
 
 def dns_repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    """Restart the name server too: clients of the cluster use it.
+    """Yield steps that restart the name server, which clients also use.
 
-    It uses an image that is on the host, if necessary that of an earlier panel version,
-    so that an unreachable registry does not delay the members.
+    Only an image already on the host is used, if necessary that of an earlier panel
+    version, so that an unreachable registry does not delay the members.
     """
     host = observed.hosts.get(spec.hosts[0])
     if not spec.has_own_dns or host is None or not host.facts.usable:
@@ -99,9 +98,9 @@ def dns_repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[S
 
 
 def dns_refresh_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    """Let the cluster's own name server tell of its present members.
+    """Yield steps that recreate the name server with the current members.
 
-    Only clients ask it: members have their names from the engine.
+    Only clients query it: members resolve each other through the engine.
     """
     host = observed.hosts.get(spec.hosts[0])
     if not spec.has_own_dns or host is None or not host.facts.usable:

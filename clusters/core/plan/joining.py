@@ -1,4 +1,4 @@
-"""How a member enters a cluster that serves: it learns the data before it votes."""
+"""Steps that add a member to a running cluster: as a learner, then as a voter."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,7 @@ from clusters.core.text import say
 def image_steps(
     spec: ClusterSpec, host: str, observed: ObservedCluster
 ) -> Iterator[Step]:
-    """Have the release on a host before anything is changed."""
+    """Yield a step that downloads the release if the host lacks it."""
     observed_host = observed.hosts.get(host)
     if observed_host is None or observed_host.image is None:
         cause = say("{host} does not have the image", host=host)
@@ -23,7 +23,7 @@ def image_steps(
 
 
 def join_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
-    """All that is left to do for a new member, whether it has joined already or not."""
+    """Yield the remaining steps for a new member, whether or not it has joined."""
     if member.waits_to_join:
         yield member_step(
             member, StepKind.CREATE_VOLUME, say("stores the new member's data")
@@ -36,7 +36,7 @@ def join_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
 
 
 def promotion_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
-    """What is left to do for a learner that was started."""
+    """Yield the remaining steps for a learner that has started."""
     cause = say("becomes a voter once it has caught up")
     yield member_step(member, StepKind.PROMOTE_MEMBER, cause)
     if spec.capabilities.restarts_members:

@@ -1,6 +1,6 @@
-"""Members join and leave, lead, stop and start: one step after the other.
+"""Sequential plans that add, remove, stop and start members or move the leader.
 
-Who joins comes first, so that there are enough voters when others leave.
+Members are added first, so that enough voters remain when others leave.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -21,12 +21,12 @@ from clusters.core.text import Text, say
 
 
 def with_target_members(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition, with the members that `request` names as those it is about."""
+    """Return the definition with the request's members as the operation's targets."""
     return with_safety_snapshot(replace(spec, named=tuple(request["members"])), request)
 
 
 def with_stopped(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The same, and they stay stopped."""
+    """Return the definition with the request's members targeted and marked stopped."""
     spec = with_target_members(spec, request)
     for member in spec.about:
         spec = with_member(spec, replace(member, is_stopped=True))
@@ -34,7 +34,7 @@ def with_stopped(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
 
 
 def plan_membership_change(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Let in whoever waits to join, then let go whoever is named."""
+    """Plan adding the waiting members, then removing the targeted ones."""
     joining = [m for m in spec.peers if not m.counts and m.name not in spec.named]
     check = Step(
         kind=StepKind.CHECK_CHANGE,
@@ -54,8 +54,11 @@ def plan_membership_change(spec: ClusterSpec, observed: ObservedCluster) -> Plan
 
 
 def with_alignment(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition and the member list as one: `members` of the definition are gone
-    from the list, `again` are to be in it, and `strangers` are not."""
+    """Return the definition for aligning it with etcd's member list.
+
+    In `request`, `members` are dropped from the definition, `again` are added to etcd
+    again, and `strangers` are unknown members to remove from etcd.
+    """
     for name in request["again"]:
         spec = with_replacement(spec, {"member": name})
     return replace(
@@ -64,7 +67,7 @@ def with_alignment(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec
 
 
 def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Let go whom nobody has asked for, and let in again who is missing."""
+    """Plan removing unknown members and adding missing ones again."""
     removals = (
         Step(
             kind=StepKind.REMOVE_UNKNOWN_MEMBER,
@@ -83,17 +86,17 @@ def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_membership_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Let go whoever a change that did not succeed has let in."""
+    """Plan removing the members that a failed change added."""
     return in_sequence(_leave_steps(spec, observed, is_rollback=True))
 
 
 def membership_rollback_target(
     current: ClusterSpec, planned: ClusterSpec, _stopped: Collection[str]
 ) -> ClusterSpec:
-    """The definition from which an unfinished change is taken back.
+    """Return the definition for rolling back an unfinished membership change.
 
-    Whoever does not vote yet goes. So does one voter more if their number would stay
-    even: a crash there is twice as likely, and none is survived.
+    Members that do not vote yet are removed. So is one voter if the count would stay
+    even, which makes a failure more likely without tolerating more.
     """
     leaving = [member.name for member in current.peers if not member.counts]
     voters = [member.name for member in current.peers if member.counts]
@@ -131,7 +134,10 @@ def plan_restart(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 def _leave_steps(
     spec: ClusterSpec, observed: ObservedCluster, *, is_rollback: bool = False
 ) -> Iterator[Step]:
-    """etcd ends a member that it forgets: its engine must not start it again."""
+    """Yield the steps that remove the targeted members.
+
+    A removed member exits, so its restart policy is unset first.
+    """
     cause = say("the member is being removed")
     if is_rollback:
         cause = say("rolling back the change")

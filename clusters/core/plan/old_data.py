@@ -1,4 +1,4 @@
-"""Remove the data of replaced members, once it was kept for long enough."""
+"""Plan that removes the data of replaced members after its retention period."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -12,7 +12,7 @@ from clusters.core.text import say
 
 
 def with_old_data_of(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition with no other old data than the `volumes` that were named."""
+    """Return the definition with only the old data in the request's `volumes`."""
     named = request["volumes"]
     old = tuple(data for data in spec.old_data if data.volume in named)
     return replace(spec, old_data=old)

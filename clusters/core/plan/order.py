@@ -1,6 +1,6 @@
-"""Which steps wait for which.
+"""Dependencies between steps.
 
-One table, so that the rest runs side by side; a plan can also put steps in a row.
+Steps run in parallel unless one table orders them or the plan is sequential.
 """
 
 from collections import Counter
@@ -12,7 +12,7 @@ from clusters.core.plan import Plan, Step, StepKind
 
 
 class Scope(Enum):
-    """Which steps of a kind are meant."""
+    """The steps of a prerequisite kind that a step waits for."""
 
     EVERY = "every"
     SAME_HOST = "same host"
@@ -68,14 +68,14 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
         (StepKind.AWAIT_DNS, Scope.EVERY),
         (StepKind.CREATE_MEMBER, Scope.EVERY),
     ),
-    # Also where all members run already and nothing is left to be started.
+    # The checks are listed for the case that all members already run.
     StepKind.AWAIT_REGISTRATION: (*_CHECKED, (StepKind.START_MEMBER, Scope.EVERY)),
     StepKind.AWAIT_HEALTH: (
         *_CHECKED,
         (StepKind.START_MEMBER, Scope.EVERY),
         (StepKind.JOIN_NETWORK, Scope.EVERY),
     ),
-    # What is done to members of a cluster that serves is always in a row (`in_turn`).
+    # Changes to the members of a running cluster are always ordered by `in_sequence`.
     StepKind.MOVE_LEADER: (),
     StepKind.HAND_OVER: (),
     StepKind.STOP_MEMBER: (),
@@ -106,7 +106,7 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
         (StepKind.START_MEMBER, Scope.SAME_TARGET),
         (StepKind.PROMOTE_MEMBER, Scope.SAME_TARGET),
     ),
-    # A member beyond the size must find the token full, so it starts last.
+    # An extra member must find the token's cluster full, so it starts last.
     StepKind.START_PROXY: (
         _PULLED,
         (StepKind.AWAIT_HEALTH, Scope.EVERY),
@@ -129,7 +129,7 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.FORGET_MEMBER: ((StepKind.REMOVE_MEMBER, Scope.SAME_TARGET),),
     StepKind.REMOVE_VOLUME: ((StepKind.REMOVE_MEMBER, Scope.SAME_TARGET),),
     StepKind.REMOVE_OLD_DATA: (),
-    # Members that lose their name server first are held back by their engine.
+    # Members that lose their name server first are delayed by their engine.
     StepKind.REMOVE_DNS: ((StepKind.REMOVE_MEMBER, Scope.EVERY),),
     StepKind.LEAVE_NETWORK: (),
     StepKind.REMOVE_NETWORK: (
@@ -151,14 +151,16 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
 
 
 def with_dependencies(steps: Iterable[Step]) -> Plan:
-    """The same steps, each told which others it needs."""
+    """Return the steps with `needs` filled in from PREREQUISITES."""
     plan = tuple(steps)
     return tuple(replace(step, needs=_needs(step, plan)) for step in plan)
 
 
 def in_sequence(steps: Iterable[Step], after: Iterable[Step] = ()) -> Plan:
-    """The same steps one after the other, the first of them when all of `after` are
-    done. One kind of step may come several times on one member."""
+    """Chain the steps so that they run one at a time, following all of `after`.
+
+    Repeated steps of one kind and target are numbered by `turn`.
+    """
     turns: Counter[str] = Counter()
     plan: list[Step] = []
     needs = tuple(step.key for step in after)
@@ -170,7 +172,7 @@ def in_sequence(steps: Iterable[Step], after: Iterable[Step] = ()) -> Plan:
 
 
 def in_phases(phases: Iterable[Iterable[Step]]) -> Plan:
-    """The steps of a phase side by side, once all of the phases before are done."""
+    """Run the steps of each phase in parallel, after the previous phase."""
     plan: list[Step] = []
     needs: tuple[str, ...] = ()
     for phase in phases:
@@ -181,11 +183,11 @@ def in_phases(phases: Iterable[Iterable[Step]]) -> Plan:
 
 
 def with_first_starter(plan: Plan, first: str) -> Plan:
-    """The same plan with one member started before the others.
+    """Return the plan with the member `first` started before the others.
 
-    A new member asks the others in turn whether the cluster already exists. It waits
-    one second for each that holds its port but does not serve yet. Members that start
-    together would all wait for one another; with one that serves, none waits.
+    A new member asks each of the others whether the cluster already exists, and waits
+    one second for each that listens but does not serve yet. Members that start together
+    would all wait for one another; once one serves, none waits.
     """
     starts = [step for step in plan if step.kind == StepKind.START_MEMBER]
     lead = next((step for step in starts if step.target == first), None)
@@ -195,7 +197,7 @@ def with_first_starter(plan: Plan, first: str) -> Plan:
 
 
 def _order_start(step: Step, lead: Step, plan: Plan) -> Step:
-    """The first starts while the others are still made, and those wait for it."""
+    """Start the first member while the others are created; they wait for it."""
     if step.kind != StepKind.START_MEMBER:
         return step
     if step.key != lead.key:

@@ -1,4 +1,4 @@
-"""Compare the desired with the observed state, and return a plan."""
+"""Plans that create, delete and repair a cluster."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -25,11 +25,11 @@ from clusters.core.topology import quorum
 
 
 def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Everything that is missing, in an order that lets members form at once."""
+    """Plan creating whatever is missing, ordered so that members form quickly."""
     plan = with_dependencies(_create_steps(spec, observed))
     if spec.snapshot:  # it may carry alarms, or exceed the quota
         plan += in_sequence([verify_writes(spec)], after=plan)
-    # Members that register do not ask one another whether there is a cluster already.
+    # Members that use a registry do not ask each other whether the cluster exists.
     return (
         plan
         if spec.bootstrap in BY_REGISTRY
@@ -38,7 +38,7 @@ def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Remove everything the cluster has, then its definition.
+    """Plan removing all resources of the cluster, then its definition.
 
     The steps follow the definition, not the observation, so an engine that was
     unreachable during planning is cleaned up once it is back.
@@ -61,10 +61,10 @@ def plan_create_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_repair(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """Restart the members that stopped and whose data is intact, and no others.
+    """Plan restarting the stopped members whose data is intact, and no others.
 
-    Once most voters are gone for good no member can serve, so none is awaited: a person
-    can have the cluster recovered from those that run.
+    If most voters are permanently lost, no member can serve, so none is awaited. A user
+    can then recover the cluster from the running ones.
     """
     return with_dependencies(_repair_steps(spec, observed))
 
@@ -72,7 +72,7 @@ def plan_repair(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 def joining_members(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> tuple[MemberSpec, ...]:
-    """Learners that run, and that nobody has promoted yet."""
+    """Return the running learners that have not been promoted yet."""
     return tuple(
         member
         for member in spec.members
@@ -86,7 +86,7 @@ def joining_members(
 def restartable_members(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> tuple[MemberSpec, ...]:
-    """Members that do not run though their data is there."""
+    """Return the members that should run but do not, and still have their data."""
     return tuple(
         member
         for member in spec.members
@@ -100,14 +100,14 @@ def restartable_members(
 
 
 def can_have_quorum(spec: ClusterSpec, observed: ObservedCluster) -> bool:
-    """Whether enough voters are left, counting those on hosts that are away."""
+    """Return whether enough voters remain, counting those on unreachable hosts."""
     members = [member for member in spec.voters if not member.waits_to_join]
     remaining = [member for member in members if not _is_gone(spec, member, observed)]
     return len(remaining) >= quorum(len(members))
 
 
 def _is_gone(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -> bool:
-    """Neither does it run nor has it left any data."""
+    """Return whether the member is not running and its data is lost."""
     host = observed.hosts.get(member.host)
     if host is None or not host.facts.usable or is_member_running(spec, member, host):
         return False
@@ -185,7 +185,7 @@ def _member_steps(
             )
         yield member_step(member, StepKind.CREATE_MEMBER, say("needs to be created"))
     elif spec.bootstrap in BY_REGISTRY and instance.state == RunState.CREATED:
-        # An earlier attempt made it, with a token that is spent.
+        # An earlier attempt created it with a token that is now spent.
         yield member_step(member, StepKind.CREATE_MEMBER, say("needs the new token"))
     if member.role == Role.PROXY:
         return  # started when the cluster has formed
@@ -220,7 +220,7 @@ def _removal_steps(
 def _network_removal(
     spec: ClusterSpec, host: str, observed_host: ObservedHost | None, cause: Text
 ) -> Iterator[Step]:
-    """The cluster's own network; an existing one may serve the panel and others."""
+    """Yield steps that remove the cluster's own network; external ones stay."""
     if observed_host is not None and observed_host.panel_inside:
         yield Step(
             kind=StepKind.LEAVE_NETWORK,
@@ -270,7 +270,7 @@ def _restart_steps(
 
 
 def get_start_step_kinds(member: MemberSpec) -> tuple[StepKind, StepKind]:
-    """How it starts, and how one waits for it."""
+    """Return the step kinds that start the member and wait for it."""
     if member.role == Role.PROXY:
         return StepKind.START_PROXY, StepKind.AWAIT_PROXY
     return StepKind.START_MEMBER, StepKind.AWAIT_MEMBER

@@ -1,6 +1,6 @@
-"""Make a cluster whole again that has lost most of its members for good.
+"""Plan that recovers a cluster after the permanent loss of most members.
 
-Those that were on hosts that are away get another host.
+Members on unreachable hosts move to other hosts.
 """
 
 from collections.abc import Mapping
@@ -15,27 +15,27 @@ from clusters.core.snapshots import OWN_SNAPSHOT
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
-# Of a member, what is another one when its host is.
+# The member fields that change when a member moves to another host.
 LOCATION_FIELDS = ("host", "client_port", "peer_port", "address")
 
 
 def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The same with what the surviving members have, which is yet to be copied; with a
-    snapshot where nobody has survived.
+    """Return the definition of the recovered cluster.
 
-    Members whose host is away are at the `locations` that were chosen for them.
+    Its data comes from the surviving members, or from a snapshot if there are none.
+    Members on unreachable hosts get the locations in the request's `places`.
     """
     locations = request.get("places", {})
     members = (replace(m, **locations.get(m.name, {})) for m in spec.members)
     address = request.get("bind_address", spec.bind_address)
     moved = replace(spec, members=tuple(members), bind_address=address)
     target = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request})
-    # The hosts that are away are asked once more before their data is given up.
+    # Unreachable hosts are tried once more before their data is abandoned.
     return replace(target, old_data=collect_old_data(spec, target))
 
 
 def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """A restore, after a check of the hosts that members move to."""
+    """Plan a restore, preceded by checks of the hosts that members move to."""
     cause = say("new host for members whose host is unreachable")
     checks = [
         Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
@@ -45,7 +45,7 @@ def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def _new_hosts(spec: ClusterSpec) -> tuple[str, ...]:
-    """Those on which no member was before."""
+    """Return the hosts whose members all moved there."""
     previous = {(old.member, old.host) for old in spec.old_data}
     return tuple(
         host

@@ -1,6 +1,6 @@
-"""Make members anew with their data, one after the other.
+"""Plans that recreate members one at a time, keeping their data.
 
-They get other options or other containers, or are again as they were before.
+They apply new options or container settings, or roll such a change back.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -21,7 +21,9 @@ from clusters.core.text import Text, say
 
 
 def with_new_settings(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition with the options of the first round, and other containers."""
+    """Return the definition with the first round's options and new container
+    settings.
+    """
     all_rounds = plan_option_rounds(
         spec.options, request.get("options_then", spec.options)
     )
@@ -49,15 +51,17 @@ def plan_configure(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 def recreate_rollback_target(
     current: ClusterSpec, _planned: ClusterSpec, stopped: Collection[str]
 ) -> ClusterSpec:
-    """The definition as it still is, for the members that are different by now.
-    Who was stopped last may not have come back, so it is the first."""
+    """Return the current definition, targeting the members already changed.
+
+    The member stopped last comes first, because it may still be down.
+    """
     return replace(current, named=tuple(stopped))
 
 
 def turn_rollback_target(
     current: ClusterSpec, planned: ClusterSpec, turn: Turn
 ) -> ClusterSpec:
-    """The definition as it was for one member before this turn of it."""
+    """Return the definition that one member had before the given turn."""
     options = planned.rounds[turn.number - 2] if turn.number > 1 else current.options
     return replace(current, options=options, named=(turn.member,))
 
@@ -95,7 +99,9 @@ def recreate_steps(
     observed: ObservedCluster | None,
     cause: Text,
 ) -> Iterator[Step]:
-    """Without `observed` the member is there: an earlier step has made it."""
+    """Yield steps that recreate a member; without `observed`, it is assumed to
+    exist.
+    """
     if observed is None or _has_instance(spec, member, observed):
         if member.role == Role.VOTER and not member.is_stopped:
             yield member_step(

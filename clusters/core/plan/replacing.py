@@ -1,8 +1,8 @@
-"""Replace a member by a new one of the same name, whose data comes from the others.
+"""Plan that replaces a member with a new one of the same name.
 
-etcd must forget the old member first: with one voter dead it adds nobody, and a member
-that came back without its data would have forgotten its votes. The new one joins as a
-learner, so that it counts only when it has caught up.
+The old member is removed first: etcd adds no member while a voter is down, and a member
+that returned without its data would have forgotten its votes. The new one joins as a
+learner, so it votes only after copying the data from the others.
 """
 
 import re
@@ -22,10 +22,10 @@ _NUMBERED = re.compile(r"(.*-data)-(\d+)")
 
 
 def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition with a new member in place of the one that `request` names.
+    """Return the definition with the member named in `request` replaced.
 
-    An earlier attempt that got stuck is continued, if `request` says so or if the new
-    member has not joined yet.
+    An unfinished earlier attempt is continued if `request` says so or if the new member
+    has not joined yet.
     """
     old = spec.member(request["member"])
     if old.waits_to_join or request.get("continue"):
@@ -43,7 +43,7 @@ def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSp
 
 
 def plan_replace(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """One step after the other: each but the first relies on the one before."""
+    """Plan the replacement sequentially, as each step relies on the previous one."""
     return in_sequence(
         step
         for member in spec.members
@@ -53,7 +53,7 @@ def plan_replace(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def next_volume(name: str) -> str:
-    """The name of the volume that follows: `shop-etcd1-data-2` after the first."""
+    """Return the next volume name: `shop-etcd1-data-2` follows the first."""
     numbered = _NUMBERED.fullmatch(name)
     if numbered is None:
         return f"{name}-2"
@@ -71,7 +71,7 @@ def _checked_replacement_steps(
 def replacement_steps(
     spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> Iterator[Step]:
-    """The old one leaves, whatever is left of it, and the new one enters."""
+    """Yield steps that remove what is left of the old member and add the new one."""
     yield from image_steps(spec, member.host, observed)
     if member.waits_to_join:
         yield member_step(

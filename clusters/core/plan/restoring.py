@@ -1,4 +1,7 @@
-"""Plan a restore in place. An undo is a restore of the snapshot that one has saved."""
+"""Plans for in-place restores and test restores.
+
+An undo restores the snapshot that the previous restore saved.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
@@ -16,24 +19,24 @@ from clusters.core.snapshots import OWN_SNAPSHOT
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 from clusters.core.text import Text, say
 
-# As long as one can still go back to what the cluster had before a restore.
+# Days for which a cluster's pre-restore data is retained.
 PRE_RESTORE_DATA_DAYS = 7
-# In place of a snapshot's key: the volumes that the previous restore kept without one.
+# Used instead of a snapshot key for volumes that the last restore retained without one.
 PRE_RESTORE_DATA = "earlier"
 
 
 def with_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition, and the snapshot that an operation is about."""
+    """Return the definition with the snapshot that the operation uses."""
     return replace(spec, snapshot=request["snapshot"])
 
 
 def with_revision_choice(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """A new cluster, and whether it raises its snapshot's revision."""
+    """Return the definition with the request's choice to bump the revision."""
     return replace(spec, raises_revision=request.get("raise_revision", False))
 
 
 def plan_verification(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """On a host that answers, if any does."""
+    """Plan a test restore, on a usable host if there is one."""
     usable = (name for name, host in observed.hosts.items() if host.facts.usable)
     step = Step(
         kind=StepKind.VERIFY_SNAPSHOT,
@@ -45,10 +48,10 @@ def plan_verification(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def with_restore(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition with new data in new volumes.
+    """Return the definition of the restored cluster, with new volumes.
 
-    All identities are new, so that no old member can join by mistake. An undo that an
-    older panel enqueued has only `earlier`.
+    All IDs are new, so that no old member can join by mistake. An undo enqueued by an
+    older panel version has only `earlier` in its request.
     """
     suffix = request.get("mark") or spec_hash({"token": spec.token})[:6]
     members = (_with_volume(spec, member, suffix) for member in spec.members)
@@ -76,7 +79,7 @@ def _with_volume(spec: ClusterSpec, member: MemberSpec, suffix: str) -> MemberSp
 
 
 def collect_old_data(before: ClusterSpec, after: ClusterSpec) -> tuple[OldData, ...]:
-    """All old data once members work with other volumes."""
+    """Return all old data after the members have switched to new volumes."""
     used = {after.volume(member) for member in after.voters}
     previous = (
         OldData(
@@ -98,8 +101,11 @@ def plan_restore(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 def restore_phases(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> Iterator[list[Step]]:
-    """The old members serve until the new volumes are ready, unless those are to be
-    made from their data."""
+    """Yield the phases of a restore.
+
+    The old members serve until the new volumes are ready, unless those are built from
+    the members' own data.
+    """
     yield [step for host in spec.hosts for step in image_steps(spec, host, observed)]
     cause = say("everything is checked before the first change")
     yield [_cluster_step(spec, StepKind.PREPARE_RESTORE, cause)]
@@ -139,7 +145,7 @@ def _stop_and_save(
 
 
 def commit_step(spec: ClusterSpec) -> Step:
-    """Store the definition with the restored volumes."""
+    """Return the step that stores the definition with the restored volumes."""
     cause = say("the old data is kept for {days} days", days=PRE_RESTORE_DATA_DAYS)
     return _cluster_step(spec, StepKind.COMMIT_DATA, cause)
 
@@ -151,7 +157,7 @@ def _cluster_step(spec: ClusterSpec, kind: StepKind, cause: Text) -> Step:
 def _network_phases(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> Iterator[list[Step]]:
-    """The members' own network, on an engine that has none yet."""
+    """Yield phases that create the cluster's network on engines that lack it."""
     if not (spec.capabilities.networks and spec.owns_network):
         return
     lacking = [n for n in spec.hosts if observed.hosts[n].network is None]
@@ -168,7 +174,7 @@ def _network_step(spec: ClusterSpec, host: str, kind: StepKind) -> Step:
 def members_with_instance(
     spec: ClusterSpec, observed: ObservedCluster
 ) -> list[MemberSpec]:
-    """Members that run, or have run, on their host."""
+    """Return the members that have a container or process, running or not."""
     return [
         member
         for member in spec.peers

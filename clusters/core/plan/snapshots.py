@@ -1,4 +1,4 @@
-"""Keep what a cluster holds."""
+"""Plans for snapshots, including the safety snapshot before a change."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -19,12 +19,12 @@ def plan_snapshot(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
 
 
 def with_safety_snapshot(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
-    """The definition, and whether a snapshot comes first."""
+    """Return the definition with the request's choice of a safety snapshot."""
     return replace(spec, copies_first=request.get("copies_first", SafetySnapshot.NO))
 
 
 def safety_snapshot_steps(spec: ClusterSpec) -> Iterator[Step]:
-    """What comes before the first change."""
+    """Yield the snapshot step that precedes the first change, if requested."""
     if spec.copies_first:
         cause = say("needed for rollback")
         yield Step(kind=StepKind.COPY_FIRST, target=spec.name, cause=cause)

@@ -1,7 +1,7 @@
-"""Win back space in the database of a cluster.
+"""Plans that reclaim space in a cluster's database.
 
-Compacting drops old revisions; only defragmenting makes the file smaller. An alarm goes
-last: one that is cleared before is raised again by the next write.
+Compaction drops old revisions, but only defragmentation shrinks the file. Alarms are
+cleared last, or the next write would raise them again.
 """
 
 from collections.abc import Iterator

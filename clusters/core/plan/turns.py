@@ -1,6 +1,6 @@
-"""The turns of an operation that changes one member after the other.
+"""Turns of a rolling operation, which changes one member at a time.
 
-Between two turns every member is there, so the operation can stand still.
+No member is down between two turns, so the operation can pause there.
 """
 
 from collections.abc import Collection, Sequence
@@ -12,9 +12,9 @@ from clusters.core.plan import Step
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Turn:
-    """All that is done to one member before the next one; `number` counts its turns.
+    """The consecutive steps for one member; `number` counts that member's turns.
 
-    `first` and `last` are the places of its steps in the plan.
+    `first` and `last` are the indexes of its steps in the plan.
     """
 
     member: str
@@ -25,7 +25,7 @@ class Turn:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RolloutProgress:
-    """How far a plan is whose steps go one after the other."""
+    """The progress of a sequential plan; `begun` and `done` count steps."""
 
     turns: tuple[Turn, ...] = field(default=())
     begun: int = 0
@@ -33,24 +33,24 @@ class RolloutProgress:
 
     @property
     def next(self) -> Turn | None:
-        """The first turn that has not begun; before it, the operation can stop."""
+        """Return the first turn that has not begun; a pause is possible before it."""
         return next((turn for turn in self.turns if turn.first >= self.begun), None)
 
     @property
     def is_between_turns(self) -> bool:
-        """Whether a turn would begin now, so that every member is there."""
+        """Return whether the next step begins a turn, so that no member is down."""
         following = self.next
         return following is not None and following.first == self.done == self.begun
 
     @property
     def active_turn(self) -> Turn | None:
-        """The turn that has begun and is not done: its member may be down."""
+        """Return the turn in progress, whose member may be down."""
         begun = (turn for turn in self.turns if turn.first < self.begun)
         return next((turn for turn in begun if turn.last >= self.done), None)
 
     @property
     def latest(self) -> Turn | None:
-        """The turn that has begun last, whether it is done or not."""
+        """Return the turn that began last, whether or not it is done."""
         begun = [turn for turn in self.turns if turn.first < self.begun]
         return begun[-1] if begun else None
 
@@ -60,7 +60,7 @@ class RolloutProgress:
 
     @property
     def changed(self) -> frozenset[str]:
-        """The members for which nothing is left to do."""
+        """Return the members whose turns are all done."""
         left = {turn.member for turn in self.turns if turn.last >= self.done}
         return self.members - left
 
@@ -68,7 +68,7 @@ class RolloutProgress:
 def split_into_turns(
     plan: Sequence[Step], members: Collection[str]
 ) -> tuple[Turn, ...]:
-    """The turns of `members`; other steps, such as a download, are nobody's turn."""
+    """Return the turns of `members`; steps such as downloads belong to no turn."""
     found: list[Turn] = []
     numbered = enumerate(plan)
     for (target, host), group in groupby(numbered, lambda x: (x[1].target, x[1].host)):

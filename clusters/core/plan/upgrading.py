@@ -1,7 +1,7 @@
-"""Give members another release of etcd, one after the other.
+"""Plans for rolling upgrades and downgrades.
 
-Their release is written down once the cluster works as it does: from then on etcd takes
-no older one.
+The new version is stored once the cluster version has changed, because etcd then
+rejects older members.
 """
 
 from collections.abc import Iterator, Mapping
@@ -23,7 +23,7 @@ from clusters.core.upgrades import with_version
 def with_requested_version(
     spec: ClusterSpec, request: Mapping[str, Any]
 ) -> ClusterSpec:
-    """The definition with the release that was asked for."""
+    """Return the definition with the requested release."""
     version = request.get("version_then", spec.version)
     target = with_version(spec, version, request.get("image_then", ""))
     target = with_safety_snapshot(with_target_members(target, request), request)
@@ -41,7 +41,7 @@ def plan_upgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """No older release may start before all data is as it can read it."""
+    """Plan a downgrade; the data is converted before any older member starts."""
     prepare = Step(
         kind=StepKind.PREPARE_DOWNGRADE,
         target=spec.name,
@@ -54,17 +54,17 @@ def plan_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 
 def plan_downgrade_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    """The members with the newer release again, and nobody waits for the older one."""
+    """Plan returning members to the newer release and cancelling the downgrade."""
     return in_sequence((*recreate_rollback_steps(spec, observed), _commit_step(spec)))
 
 
 def plan_commit_version(spec: ClusterSpec) -> Plan:
-    """All that is left when etcd takes no older release any more."""
+    """Plan only the commit, for when etcd no longer accepts the older release."""
     return in_sequence((_commit_step(spec),))
 
 
 def _preparation_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    """What can fail without a trace."""
+    """Yield the steps that can fail without changing the cluster."""
     yield Step(
         kind=StepKind.CHECK_CHANGE,
         target=spec.name,

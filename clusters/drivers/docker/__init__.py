@@ -1,4 +1,4 @@
-"""Members as containers of a Docker engine, found again by name and label."""
+"""Docker driver: runs members as containers, identified by name and label."""
 
 from clusters.drivers.docker.driver import DockerDriver
 

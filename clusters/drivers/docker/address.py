@@ -1,8 +1,9 @@
-"""Where the engine is: as given, or found in the way the Docker client finds it.
+"""Resolution of the Docker engine's address, as the Docker CLI does it.
 
-The order is the client's own: DOCKER_HOST, DOCKER_CONTEXT, the current context of
-config.json, the default socket. Where nothing is at the default socket, the sockets of
-a rootless engine and of Docker Desktop are tried, which the client knows by contexts.
+Unless an address is given, the CLI's order applies: DOCKER_HOST, DOCKER_CONTEXT, the
+current context in config.json, the default socket. If the default socket is missing,
+the sockets of a rootless engine and of Docker Desktop are tried, which the CLI finds
+through contexts.
 """
 
 import os
@@ -27,8 +28,11 @@ DEFAULT_SOCKET = Path(engine_address.DEFAULT_SOCKET)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EngineAddress:
-    """An engine to dial; `certificates` is the folder of what TLS needs, `context` the
-    name of the Docker context that has the address."""
+    """The address of a Docker engine.
+
+    `certificates` is the folder with the TLS files. `context` is the name of the Docker
+    context that supplied the address.
+    """
 
     url: str
     certificates: Path | None = None
@@ -36,7 +40,7 @@ class EngineAddress:
 
     @property
     def socket(self) -> Path | None:
-        """The file to dial, of an engine that listens on one."""
+        """The path of the Unix socket, if the engine listens on one."""
         path = self.url.removeprefix(UNIX)
         return Path(path) if path != self.url else None
 
@@ -49,7 +53,7 @@ class EngineAddress:
         return self.format_location(self.url)
 
     def format_location(self, location: str) -> Value:
-        """A place for people, who may not know that a context has it."""
+        """Format a URL or path for display, naming the context that supplied it."""
         if not self.context:
             return location
         return say("{place} (Docker context {name})", place=location, name=self.context)
@@ -58,7 +62,7 @@ class EngineAddress:
 def find_engine(
     address: str, certificates: Path | None, environ: Mapping[str, str]
 ) -> EngineAddress:
-    """Decide which engine is meant; whether it answers is not asked."""
+    """Determine the engine's address without connecting to it."""
     host = (address or environ.get("DOCKER_HOST", "")).strip()
     if not host:
         context = get_current_context(environ)

@@ -1,4 +1,4 @@
-"""The version of Docker's API that the panel and an engine agree on."""
+"""Negotiation of the Docker API version."""
 
 from typing import Any
 
@@ -16,7 +16,7 @@ MAX_API_VERSION = "1.56"
 
 
 def negotiate_version(version: Any, engine: EngineAddress) -> str:
-    """The newest version of the API that both sides know."""
+    """Return the newest API version that the panel and the engine both support."""
     if not isinstance(version, dict) or not version.get("ApiVersion"):
         raise not_an_engine_error(engine)
     engine_api = str(version["ApiVersion"])
@@ -53,6 +53,8 @@ def _parse_version(version: str) -> tuple[int, ...]:
 
 
 def is_version_mismatch(error: docker.errors.APIError) -> bool:
-    """Whether the engine was upgraded or replaced, and refuses the version of the API
-    that was agreed on."""
+    """Return whether the engine rejects the negotiated API version.
+
+    This happens after the engine is upgraded or replaced.
+    """
     return "client version" in get_error_message(error)

@@ -1,4 +1,4 @@
-"""Files for containers, as the archives in which an engine takes them."""
+"""Tar archives for copying files to and from containers."""
 
 import io
 import tarfile
@@ -11,7 +11,7 @@ from clusters.core.text import quote, say
 from clusters.drivers.base import ProgressCallback, StopCheck
 from clusters.drivers.restoring import restore_stopped_error
 
-# Below the data of a member, which is all that it has of its own.
+# Inside the data directory, the only writable location that a member has.
 FILES_FOLDER = "discovery"
 
 _CHUNK_SIZE = 1024**2
@@ -20,7 +20,7 @@ _PRIVATE_MODES = (0o700, 0o600)
 
 
 def get_top_folders(paths: Iterable[str]) -> tuple[str, ...]:
-    """The folders that must take files; none is below another."""
+    """Return the top-level folders that contain the files; none is nested."""
     parents = sorted({_parse_path(path).parent for path in paths})
     tops = [
         p for p in parents if not any(p.is_relative_to(q) and p != q for q in parents)
@@ -29,7 +29,7 @@ def get_top_folders(paths: Iterable[str]) -> tuple[str, ...]:
 
 
 def pack_by_folder(files: Mapping[str, str]) -> dict[str, bytes]:
-    """An archive for each of the folders, whose files everyone may read."""
+    """Return one archive of world-readable files per top-level folder."""
     return {
         top: _pack(
             {
@@ -44,7 +44,7 @@ def pack_by_folder(files: Mapping[str, str]) -> dict[str, bytes]:
 
 
 def pack_private(files: Mapping[str, str]) -> bytes:
-    """An archive of one folder, which nobody but its owner may enter."""
+    """Return an archive of one folder that only its owner can access."""
     for name in files:
         if len(PurePosixPath(name).parts) != 1 or name in {"..", "/"}:
             raise _invalid_name_error(name)
@@ -55,7 +55,7 @@ def pack_private(files: Mapping[str, str]) -> bytes:
 def pack_stream(
     name: str, file: Path, progress: ProgressCallback, stop: StopCheck
 ) -> Iterator[bytes]:
-    """An archive of one file of this machine, which is never whole in memory."""
+    """Stream an archive of one local file without loading it into memory."""
     entry = tarfile.TarInfo(name)
     total = entry.size = file.stat().st_size
     entry.mode = 0o600
@@ -68,12 +68,12 @@ def pack_stream(
             yield chunk
             current += len(chunk)
             progress({"current": current, "total": total, "unit": "bytes"})
-    # To a whole block, and two empty ones for the end.
+    # Pad to a full block, then add the two empty blocks that end an archive.
     yield bytes(-current % tarfile.BLOCKSIZE + 2 * tarfile.BLOCKSIZE)
 
 
 def unpack_single_file(packed: Iterable[bytes]) -> Iterator[bytes]:
-    """That of the one file in an archive, which is never whole in memory."""
+    """Stream the content of an archive's only file."""
     for _, file in iter_entries(packed):
         while file is not None and (chunk := file.read(_CHUNK_SIZE)):
             yield chunk
@@ -82,7 +82,7 @@ def unpack_single_file(packed: Iterable[bytes]) -> Iterator[bytes]:
 def iter_entries(
     packed: Iterable[bytes],
 ) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
-    """Each entry of an archive; a file can be read until the next one is requested."""
+    """Yield each entry; its file is readable until the next entry is requested."""
     with tarfile.open(
         fileobj=_ChunkReader(packed), mode="r|", bufsize=_CHUNK_SIZE
     ) as archive:
@@ -91,7 +91,7 @@ def iter_entries(
 
 
 class _ChunkReader(io.RawIOBase):
-    """Pieces as something that is read."""
+    """A readable file object over an iterable of byte chunks."""
 
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks = iter(chunks)
@@ -126,7 +126,7 @@ def _pack(files: Mapping[str, str], modes: tuple[int, int]) -> bytes:
 
 
 def _parse_path(path: str) -> PurePosixPath:
-    """An absolute one, in a folder that can be a volume."""
+    """Parse a path, which must be absolute and in a folder that can be a volume."""
     parsed = PurePosixPath(path)
     if (
         not parsed.is_absolute()
@@ -137,7 +137,7 @@ def _parse_path(path: str) -> PurePosixPath:
     return parsed
 
 
-# The root, a folder, a file: the root itself cannot be a volume.
+# A file directly under the root is rejected: the root cannot be a volume.
 _ROOT_FILE_PARTS = 2
 
 

@@ -1,4 +1,4 @@
-"""The SDK's client with bounds on every call, and some calls that the SDK lacks."""
+"""Docker SDK client with a timeout on every call, plus calls the SDK lacks."""
 
 import re
 import tarfile
@@ -18,19 +18,19 @@ from clusters.drivers.docker.transport import UnixAdapter
 
 CONNECT_SECONDS = 3
 PING_SECONDS = 3
-# More than the worker has threads, so that no connection is thrown away.
+# Larger than the worker's thread count, so that no connection is discarded.
 _POOL_SIZE = 16
 # The folder of a volume was deleted, but the engine still lists the volume.
 _NO_SOURCE = re.compile(r"mount source .*no such file or directory", re.DOTALL)
 
 
 class Client(docker.APIClient):
-    """Speaks one version of the API; every call ends within the given seconds."""
+    """A client for one API version whose calls all time out."""
 
     def __init__(self, engine: EngineAddress, api: str, answer_seconds: float) -> None:
         folder = engine.certificates
         super().__init__(
-            # The adapter below dials the file, whatever its name is.
+            # The adapter mounted below connects to the actual socket path.
             base_url="unix://" if engine.socket else engine.url,
             version=api,
             timeout=round(answer_seconds) or 1,
@@ -41,22 +41,22 @@ class Client(docker.APIClient):
             path = f"http+unix://{engine.socket}"
             adapter = UnixAdapter(path, CONNECT_SECONDS, max_pool_size=_POOL_SIZE)
             self.mount("http+docker://", adapter)
-        # A proxy or a bundle of certificates that the environment names for the web
-        # (REQUESTS_CA_BUNDLE) would replace what was configured for the engine.
+        # Otherwise a proxy or CA bundle from the environment (REQUESTS_CA_BUNDLE) would
+        # override the engine's configuration.
         self.trust_env = False
-        # requests take a pair, to connect and to be answered; the stubs say one number.
+        # requests accepts a (connect, read) pair; the type stubs allow only one number.
         self.timeout = (CONNECT_SECONDS, answer_seconds)  # type: ignore[assignment]
 
     def set_api_version(self, api: str) -> None:
-        """Use the version of the API that was agreed on."""
+        """Use the negotiated API version."""
         self._version = api
 
     def check_alive(self) -> None:
-        """Ask for a sign of life, with little patience."""
+        """Ping the engine with a short timeout."""
         self.get(f"{self.base_url}/_ping", timeout=(CONNECT_SECONDS, PING_SECONDS))
 
     def begin_pull(self, name: str, tag: str, read_timeout: float) -> requests.Response:
-        """As the SDK's `pull`, which would wait for ever for a stalled registry."""
+        """Start a pull. The SDK's `pull` would wait forever for a stalled registry."""
         response = self.post(
             f"{self.base_url}/v{self.api_version}/images/create",
             params={"fromImage": name, "tag": tag},
@@ -71,7 +71,7 @@ class Client(docker.APIClient):
         return response
 
     def stop_container(self, container: str, seconds: int) -> None:
-        """As the SDK's `stop`, which adds seconds to a time limit that is a pair."""
+        """Stop a container. The SDK's `stop` fails with a (connect, read) timeout."""
         response = self.post(
             f"{self.base_url}/v{self.api_version}/containers/{container}/stop",
             params={"t": seconds},
@@ -89,7 +89,7 @@ class Client(docker.APIClient):
         seconds: int,
         environment: dict[str, str],
     ) -> tuple[int, str]:
-        """Run a program in a container: its exit code, and all that it says."""
+        """Run a command in a container and return its exit code and output."""
         execution = self.exec_create(
             container, command, tty=True, environment=environment
         )
@@ -106,12 +106,12 @@ class Client(docker.APIClient):
         return (1 if code is None else code), response.text
 
     def has_path(self, container: str, path: str) -> bool:
-        """Whether there is such a file or folder in a container, running or not."""
+        """Return whether a path exists in a running or stopped container."""
         url = f"{self.base_url}/v{self.api_version}/containers/{container}/archive"
         response = self.head(url, params={"path": path}, timeout=self.timeout)
         if response.ok or response.status_code == requests.codes.not_found:
             return response.ok
-        # The answer to a HEAD has no words: asked for the content, it says why not.
+        # A HEAD response has no body, so repeat the request as a GET to see the error.
         with self.get(
             url, params={"path": path}, timeout=self.timeout, stream=True
         ) as get_response:
@@ -122,7 +122,7 @@ class Client(docker.APIClient):
             return get_response.ok
 
     def read_file_head(self, container: str, path: str, size: int) -> bytes:
-        """The first bytes of a file in a container; none when it is no plain file."""
+        """Return the first bytes of a container's file; b"" unless it is regular."""
         response = self.get(
             f"{self.base_url}/v{self.api_version}/containers/{container}/archive",
             params={"path": path},
@@ -134,19 +134,19 @@ class Client(docker.APIClient):
             return _read_file_head(response.raw, size) if response.ok else b""
 
     def registry_has(self, reference: str) -> bool | None:
-        """Whether the registry has the image; None when it did not say."""
+        """Return whether the registry has the image, or None if unknown."""
         parts = split_reference(reference)
         response = self.get(
             f"{self.base_url}/v{self.api_version}/distribution/{reference}/json",
             headers=self._registry_auth_headers(parts[0] if parts else reference),
             timeout=self.timeout,
         )
-        # An engine that cannot reach the registry answers 500, as for a fault.
+        # The engine also returns 500 when it cannot reach the registry.
         is_server_error = response.status_code >= requests.codes.server_error
         return None if is_server_error else response.ok
 
     def _registry_auth_headers(self, name: str) -> dict[str, str]:
-        """What `docker login` keeps for a registry, as it is now."""
+        """Return the header for a registry's current `docker login` credentials."""
         try:
             self.reload_config()
             registry, _ = docker.auth.resolve_repository_name(name)
@@ -156,12 +156,12 @@ class Client(docker.APIClient):
             docker.credentials.errors.StoreError,
             ValueError,
         ):
-            return {}  # without a login; the registry decides
+            return {}  # try it anonymously
         return {"X-Registry-Auth": header.decode()} if header else {}
 
 
 def _read_file_head(packed: Any, size: int) -> bytes:
-    """Of an archive of one file, of which no more is read than is needed."""
+    """Read only the first `size` bytes of the file in a one-file archive."""
     with suppress(tarfile.TarError), tarfile.open(fileobj=packed, mode="r|") as archive:
         entry = archive.next()
         file = archive.extractfile(entry) if entry and entry.isfile() else None

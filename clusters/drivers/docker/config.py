@@ -1,4 +1,4 @@
-"""Read a member's settings back from its container: the reverse of recipe.py."""
+"""Reading a member's settings from its container (see container_specs.py)."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -12,7 +12,7 @@ from clusters.core.spec import CLIENT_PORT, PEER_PORT
 def parse_instance_config(
     container: Mapping[str, Any], image: Mapping[str, Any]
 ) -> InstanceConfig:
-    """From the engine's inspection of the container and of its image."""
+    """Build the settings from the inspect results of a container and its image."""
     host = container["HostConfig"]
     client = host["PortBindings"][f"{CLIENT_PORT}/tcp"][0]
     peer = host["PortBindings"][f"{PEER_PORT}/tcp"][0]

@@ -1,4 +1,4 @@
-"""The connection to one engine, opened at first use and never before a fork."""
+"""The connection to one Docker engine, opened lazily and never before a fork."""
 
 import importlib.util
 import os
@@ -37,16 +37,16 @@ from clusters.drivers.docker.unreachable import (
 # An engine is assumed not to be replaced within this many seconds.
 _VERIFY_INTERVAL = 2.0
 _NEVER = float("-inf")
-# How long an engine that timed out is left alone.
+# Seconds to wait before contacting an engine again after a timeout.
 _BACKOFF_SECONDS = 5.0
 
-# All that the SDK, requests and urllib3 raise when a call does not succeed.
+# Everything that the SDK, requests and urllib3 raise for a failed call.
 _CLIENT_ERRORS = (docker.errors.DockerException, OSError, urllib3.exceptions.HTTPError)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ConnectedEngine:
-    """An engine that answered, in the process that dialled it."""
+    """An engine that responded, with the ID of the process that connected to it."""
 
     client: Client
     engine: EngineAddress
@@ -55,14 +55,14 @@ class ConnectedEngine:
 
 
 class Connection:
-    """Lends the client to the verbs, and turns its errors into the panel's.
+    """Provides the client to driver methods and translates its errors.
 
-    With an `identity` it speaks to the engine of that ID and to no other: it looks
-    when it dials, after each call that did not get through, and every 2 s, since a
-    connection that was cut is opened again unseen.
+    With an `identity`, only the engine with that ID is used. The ID is checked on
+    connecting, after each call that fails to get through, and every 2 s, because a
+    dropped connection is reopened transparently.
 
-    An engine that was silent is asked for a sign of life before each call, and left
-    alone for a while when there is none: nobody waits long for it again and again.
+    After a timeout the engine is pinged before the next call. If the ping times out
+    too, calls fail immediately for a while, so that callers do not each wait in turn.
     """
 
     def __init__(
@@ -84,7 +84,7 @@ class Connection:
 
     @contextmanager
     def use_client(self) -> Iterator[Client]:
-        """A client for one call; BackendError when the engine refuses or is silent."""
+        """Yield a client for one call; raise BackendError if the call fails."""
         connected = self.connect()
         try:
             yield connected.client
@@ -101,7 +101,10 @@ class Connection:
             raise translate_connection_error(error, connected.engine) from error
 
     def connect(self) -> ConnectedEngine:
-        """The engine; whoever comes while another dials in vain need not try again."""
+        """Return the connected engine.
+
+        Callers that were waiting while another attempt failed get the same error.
+        """
         called_at = time.monotonic()
         with self._lock:
             if self._failure is not None and self._failure[0] > called_at:
@@ -117,7 +120,7 @@ class Connection:
             return connected
 
     def check_identity(self, info: Mapping[str, Any], engine: EngineAddress) -> None:
-        """Raise unless an engine that says this of itself is the one that is meant."""
+        """Raise unless `info` has the ID of the expected engine."""
         engine_id = info.get("ID")
         if self._identity and engine_id and engine_id != self._identity:
             self._verified_at = _NEVER
@@ -146,7 +149,7 @@ class Connection:
         return self._connected
 
     def close(self) -> None:
-        """Hang up; the next call dials again."""
+        """Close the connection; the next call reconnects."""
         with self._lock:
             if self._connected is not None and self._connected.pid == os.getpid():
                 self._connected.client.close()
@@ -164,7 +167,7 @@ class Connection:
 def _connect(
     engine: EngineAddress, answer_seconds: float, *, ping_first: bool
 ) -> tuple[ConnectedEngine, dict[str, Any]]:
-    """The engine, and what it says of itself."""
+    """Connect, negotiate the API version, and return the engine and its info."""
     client = _create_client(engine, answer_seconds)
     try:
         if ping_first:
@@ -174,7 +177,7 @@ def _connect(
         info: dict[str, Any] = client.info()
     except (docker.errors.APIError, ValueError) as error:
         client.close()
-        # The words of every server that is written in Go, as engines are.
+        # The standard message of Go's HTTP server, which Docker uses.
         requires_tls = "HTTP request to an HTTPS server" in str(error)
         raise (tls_required_error if requires_tls else not_an_engine_error)(
             engine
@@ -200,7 +203,7 @@ def _ping(connected: ConnectedEngine) -> None:
 
 
 def _get_info(connected: ConnectedEngine) -> dict[str, Any] | None:
-    """What the engine says of itself; None when a version is to be agreed on anew."""
+    """Return the engine's info, or None if the API version must be renegotiated."""
     try:
         info: dict[str, Any] = connected.client.info()
     except docker.errors.APIError as error:
@@ -241,7 +244,10 @@ def _create_client(engine: EngineAddress, answer_seconds: float) -> Client:
 
 
 def _create_ssh_client(engine: EngineAddress, seconds: float) -> Client:
-    """Over ssh the SDK connects while it is made, and without any bound of its own."""
+    """Create the client in a thread, to enforce a timeout.
+
+    Over SSH the SDK connects in its constructor and has no timeout of its own.
+    """
     outcome: list[Client | Exception] = []
 
     def connect() -> None:
@@ -261,14 +267,14 @@ def _create_ssh_client(engine: EngineAddress, seconds: float) -> Client:
 
 
 def _is_ssh_error(error: Exception) -> bool:
-    """Its package is optional, so that its errors cannot be named by their classes."""
+    """Recognize SSH errors by module name, because paramiko is optional."""
     return isinstance(error, EOFError) or type(error).__module__.startswith("paramiko")
 
 
 def _is_local_engine(info: dict[str, Any]) -> bool:
-    """Whether ports that the engine publishes are ports of this very machine.
+    """Return whether the engine publishes its ports on this machine.
 
-    A socket can also lead elsewhere (forwarded, or out of a container); then the
-    engine's machine has another name. Docker Desktop publishes on the machine itself.
+    A Unix socket can also lead elsewhere (forwarded, or out of a container); the engine
+    then reports a different hostname. Docker Desktop publishes on this machine.
     """
     return info.get("Name") in {socket.gethostname(), "docker-desktop"}

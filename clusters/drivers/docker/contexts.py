@@ -1,4 +1,4 @@
-"""What the Docker client has written down: where its files are, and its contexts."""
+"""The Docker CLI's configuration directory and contexts."""
 
 import hashlib
 import json
@@ -14,7 +14,7 @@ from clusters.core.text import say
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Context:
-    """An engine that has a name; `certificates` is there when it keeps some."""
+    """A named Docker engine; `certificates` is set if the context stores any."""
 
     name: str
     host: str
@@ -23,12 +23,12 @@ class Context:
 
 
 def get_current_context(environ: Mapping[str, str]) -> Context | None:
-    """The context that the client would use; None for the default one."""
+    """Return the context that the Docker CLI would use; None for the default."""
     config = _read_json(config_dir(environ) / "config.json")
     name = str(environ.get("DOCKER_CONTEXT") or config.get("currentContext") or "")
     if name in {"", "default"}:
         return None
-    # The client names the folder of a context by the hash of its name.
+    # The CLI names a context's folder after the hash of the context name.
     folder = hashlib.sha256(name.encode()).hexdigest()
     contexts = config_dir(environ) / "contexts"
     endpoint = _read_json(
@@ -58,7 +58,7 @@ def get_home_dir(environ: Mapping[str, str]) -> Path:
 
 
 def _read_json(path: Path, *keys: str) -> dict[str, Any]:
-    """What a file says, or a part of it; nothing when it is absent or broken."""
+    """Return a JSON file's object at the nested keys; {} if missing or invalid."""
     try:
         content = json.loads(path.read_text())
     except (OSError, ValueError):

@@ -1,4 +1,4 @@
-"""Read and copy the data directory of a stopped member, through the engine's API."""
+"""Access to a stopped member's data directory through the Docker API."""
 
 import errno
 import shutil
@@ -25,7 +25,10 @@ _CHUNK_SIZE = 1024**2
 
 
 def wal_position(client: Client, container: str) -> wal.Position | None:
-    """The API lists no directories, so all segments are read to find the newest."""
+    """Return the position of the last WAL entry, or None if there is no WAL.
+
+    The API cannot list directories, so all segments are read to find the newest.
+    """
     try:
         archive, _ = client.get_archive(container, f"{DATA_DIR}/{WAL_DIR}")
     except docker.errors.NotFound:
@@ -62,8 +65,10 @@ def download(archive: Iterable[bytes], target: Path) -> None:
 
 @contextmanager
 def _copy_errors(folder: str) -> Iterator[None]:
-    """An OSError would count as an unreachable engine, and be retried for an hour while
-    the members are stopped. The engine truncates an archive if it cannot read a file.
+    """Convert a full disk or a truncated archive into a BackendError.
+
+    An OSError would count as an unreachable engine and be retried for an hour while the
+    members are stopped. The engine truncates an archive if it cannot read a file.
     """
     try:
         yield
@@ -82,8 +87,11 @@ def _copy_errors(folder: str) -> Iterator[None]:
 def _stream_committed(
     archive: Iterable[bytes], segment: IO[bytes], stop: StopCheck
 ) -> Iterator[bytes]:
-    """The archive without preallocated files. The newest segment so far waits in
-    `segment`, until a newer one arrives or it turns out to be the last."""
+    """Stream the archive with its WAL committed and without preallocated files.
+
+    The newest segment so far is held in `segment` until a newer one arrives or it turns
+    out to be the last.
+    """
     newest: tarfile.TarInfo | None = None
     for entry, file in archives.iter_entries(archive):
         if file and _segment_name(entry) > (_segment_name(newest) if newest else ""):
@@ -115,7 +123,7 @@ def _stream_entry(
 
 
 def _segment_name(entry: tarfile.TarInfo) -> str:
-    """Empty unless it is a WAL segment."""
+    """Return the entry's file name if it is a WAL segment, otherwise ""."""
     name = PurePosixPath(entry.name).name
     return name if wal.SEGMENT.fullmatch(name) else ""
 

@@ -1,4 +1,4 @@
-"""The verbs of the Docker driver that change the engine, each by one call to it."""
+"""The Docker driver, with its methods for images, volumes and containers."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -27,11 +27,11 @@ _MAX_IMAGES_LISTED = 10
 
 
 class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
-    """A Docker engine: members are containers on a network, their data in volumes.
+    """A Docker engine: members are containers on a network, with data in volumes.
 
-    An empty `address` means the engine that the Docker client would use, an empty
-    `identity` whichever engine is there. One object serves all threads of a process;
-    it dials when it is first asked.
+    An empty `address` selects the engine that the Docker CLI would use. An empty
+    `identity` accepts any engine at that address. One instance serves all threads of a
+    process and connects on first use.
     """
 
     def __init__(
@@ -49,7 +49,7 @@ class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
         super().__init__(engine, repository)
 
     def close(self) -> None:
-        """Hang up; a later call dials again."""
+        """Close the connection; the next call reconnects."""
         self._engine.close()
 
     def pull_image(
@@ -69,7 +69,7 @@ class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
             client.create_volume(name, labels=dict(labels))
 
     def remove_volume(self, name: str) -> None:
-        """What a restore that was killed has left there would hold it."""
+        """Remove a volume, and any containers an interrupted restore left on it."""
         with self._engine.use_client() as client:
             try:
                 client.remove_volume(name)
@@ -81,8 +81,11 @@ class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
                 client.remove_volume(name)
 
     def create_instance(self, launch: LaunchSpec) -> None:
-        """For a volume that is gone the engine would make an empty one, and a member
-        without its data would break its word: so that is looked at first."""
+        """Create the container after checking that its volume exists.
+
+        Docker would create a missing volume empty, and a member that has lost its data
+        would violate Raft's guarantees.
+        """
         body = recipe.build_member_body(launch)
         if self.find_volume(launch.volume) is None:
             raise _missing_volume_error(launch.volume)
@@ -99,12 +102,12 @@ class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
                 raise _missing_image_error(client, launch.image) from error
 
     def start_instance(self, instance_id: str) -> None:
-        """The engine answers as well when the container runs already."""
+        """Start the container; succeeds if it is already running."""
         with self._engine.use_client() as client:
             client.start(instance_id)
 
     def remove_instance(self, instance_id: str) -> None:
-        """With it go the volumes that its image alone asked for; named ones stay."""
+        """Remove the container and its anonymous volumes; named volumes are kept."""
         with self._engine.use_client() as client:
             try:
                 client.remove_container(instance_id, force=True, v=True)
@@ -115,12 +118,12 @@ class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
                     raise
 
     def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        """Into the volume of the data, for nothing else of a member is writable."""
+        """Write the files to the data volume, a member's only writable location."""
         with self._engine.use_client() as client:
             client.put_archive(instance_id, DATA_DIR, archives.pack_private(files))
 
     def stop_instance(self, instance_id: str) -> None:
-        """An engine starts nothing again that it was told to stop."""
+        """Stop the container; Docker does not restart it after an explicit stop."""
         with self._engine.use_client() as client:
             client.stop_container(instance_id, STOP_SECONDS)
 
@@ -145,7 +148,7 @@ def _missing_volume_error(name: str) -> BackendError:
 def _pull_failed_error(
     client: Client, reference: str, error: BackendError
 ) -> BackendError:
-    """Whatever the reason: what was wanted, and what there is instead."""
+    """Return a pull error that names the requested and the available images."""
     if error.code == "image_not_found":
         return _missing_image_error(client, reference)
     text = say(
@@ -158,7 +161,7 @@ def _pull_failed_error(
 
 
 def _missing_image_error(client: Client, reference: str) -> BackendError:
-    """Name what there is instead: often only the version is mistyped."""
+    """Return an error that lists available images; often the version is a typo."""
     return BackendError(
         say(
             "The image {reference} does not exist. The engine has: {images}.",
@@ -171,7 +174,7 @@ def _missing_image_error(client: Client, reference: str) -> BackendError:
 
 
 def _list_similar_images(client: Client, wanted: str) -> str:
-    """Those of the same program, from whichever repository."""
+    """List the engine's images of the same program, from any repository."""
     program = (
         "etcd"
         if "etcd" in _short_name(wanted)

@@ -1,4 +1,4 @@
-"""etcd's own client, run inside the container of a member that nobody else reaches."""
+"""etcdctl runner for the container of a member that has no network."""
 
 import json
 from typing import Any
@@ -12,14 +12,14 @@ from clusters.drivers.docker import recipe
 from clusters.drivers.docker.client import Client
 from clusters.etcd.logins import is_auth_required, translate_auth_error
 
-# Of a large database the hash takes a second.
+# Hashing a large database takes about a second.
 _TIMEOUT_SECONDS = 60
 
 
 class Etcdctl:
-    """Asks without a login first, and with the panel's one where that is refused.
+    """Runs etcdctl without credentials first, and with the panel's if required.
 
-    The password is in the environment: command lines are for everybody to read.
+    The password is passed in the environment because command lines are world-readable.
     """
 
     def __init__(self, client: Client, container: str, login: EtcdLogin | None) -> None:
@@ -29,8 +29,9 @@ class Etcdctl:
         self._login = login
 
     def run(self, *command: str) -> tuple[int, str]:
-        """The exit code and all that was said; BackendError for a login that the member
-        does not take."""
+        """Return the exit code and output; raise BackendError if authentication
+        fails.
+        """
         code, output = self._run(command)
         if code and is_auth_required(output) and self._login and not self.wants_login:
             self.wants_login = True
@@ -40,7 +41,7 @@ class Etcdctl:
         return code, output
 
     def is_responding(self) -> bool:
-        """Whether the member answers at all, if only to ask for credentials."""
+        """Return whether the member responds, even if only to require credentials."""
         try:
             code, output = self._run(("endpoint", "status"))
         except docker.errors.APIError:  # its container has exited
@@ -48,10 +49,10 @@ class Etcdctl:
         return not code or is_auth_required(output)
 
     def run_json(self, *command: str) -> Any:
-        """What it answers, which is JSON in its last line."""
+        """Run a command and return the last line of output, parsed if it is JSON."""
         code, output = self.run(*command, "--write-out=json")
         lines = output.strip().splitlines()
-        if code or not lines:  # to save a snapshot it answers with a sentence
+        if code or not lines:  # `snapshot save` prints plain text
             raise BackendError(
                 say("etcdctl failed: {why}", why=quote((lines or ["-"])[-1], 300)),
                 code="snapshot_unreadable",

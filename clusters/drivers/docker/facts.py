@@ -1,4 +1,4 @@
-"""Whether an engine can be used, which etcd it has, and what it could pull."""
+"""Host facts of a Docker engine: usability, disk, local and pullable versions."""
 
 import os
 import time
@@ -17,14 +17,14 @@ from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.pullable import RegistryCache
 from clusters.drivers.docker.seen import list_tags, normalize_repository
 
-# Some mirrors say yes to every tag.
+# Some mirrors claim to have every tag.
 _MAX_PATCHES_AHEAD = 30
 
 
 def collect_facts(
     connection: Connection, repository: str, pullable: RegistryCache
 ) -> HostFacts:
-    """The facts of a host; what is wrong with it is one of them."""
+    """Return the host's facts; an error is reported in them, not raised."""
     try:
         with connection.use_client() as client:
             started_at = time.time()
@@ -56,21 +56,24 @@ def collect_facts(
 
 
 def free_bytes(connection: Connection, volume: str) -> int | None:
-    """Free space for a volume of a local engine; the API does not report it."""
+    """Return the free space for a local engine's volume; the API does not report it."""
     with connection.use_client() as client:
         engine = client.info()
         if not _shares_disk(connection, engine):
             return None
         path = client.inspect_volume(volume)["Mountpoint"]
-    free = free_disk_space(path)  # usually only root may look at a volume
+    free = free_disk_space(path)  # usually only root can access a volume
     return _disk_usage(engine)[0] if free is None else free
 
 
 def _clock_ahead(
     engine: Mapping[str, Any], started_at: float, finished_at: float
 ) -> float | None:
-    """By how much at least: it may have read its clock at any moment of the call, which
-    takes seconds on a busy machine."""
+    """Return the minimum offset of the engine's clock, in seconds.
+
+    The engine may have read its clock at any point during the call, which takes seconds
+    on a busy machine.
+    """
     try:
         engine_time = datetime.fromisoformat(str(engine["SystemTime"])).timestamp()
     except (KeyError, ValueError):
@@ -89,7 +92,7 @@ def _require_linux(engine: Mapping[str, Any]) -> None:
 
 
 def _local_versions(tags: tuple[str, ...], repository: str) -> tuple[Version, ...]:
-    """The releases that members can run of this repository, newest first."""
+    """Return the supported releases among the repository's tags, newest first."""
     found = {known_version(tag.rpartition(":")[2]) for tag in tags}
     return tuple(
         version
@@ -101,7 +104,7 @@ def _local_versions(tags: tuple[str, ...], repository: str) -> tuple[Version, ..
 def _pullable_versions(
     present: tuple[Version, ...], repository: str, pullable: RegistryCache
 ) -> tuple[str, ...]:
-    """Of each line the newest that can be had, where it is not there already."""
+    """Return the newest pullable release of each minor version, unless present."""
 
     def reference(version: Version) -> str:
         return full_reference("", repository, str(version))
@@ -124,7 +127,7 @@ def _pullable_versions(
 
 
 def _newest_per_minor(present: tuple[Version, ...]) -> Iterator[Version]:
-    """The newest that is known of each line, or a newer one that is there."""
+    """Yield the newest known or locally present release of each minor version."""
     for line in MINOR_RELEASES.values():
         local_versions = (
             v for v in present if v.major_minor == line.newest.major_minor
@@ -135,8 +138,11 @@ def _newest_per_minor(present: tuple[Version, ...]) -> Iterator[Version]:
 def _patch_series(
     first: Version, is_available: Callable[[Version], bool]
 ) -> list[Version]:
-    """A release and the patches after it, as far as they were found: those that came
-    out after this panel. The last one is still to be asked for."""
+    """Return a release and the later patches found so far.
+
+    These are patches released after this panel version. The last one is still to be
+    checked.
+    """
     found = [first]
     while is_available(found[-1]) and len(found) < _MAX_PATCHES_AHEAD:
         found.append(found[-1].next_patch)
@@ -144,15 +150,18 @@ def _patch_series(
 
 
 def _shares_disk(connection: Connection, engine: Mapping[str, Any]) -> bool:
-    """Docker Desktop publishes ports here, but its data is in a machine of its own."""
+    """Return whether the engine stores its data on this machine's disk.
+
+    Docker Desktop publishes ports here but keeps its data in a VM.
+    """
     is_desktop = engine.get("OperatingSystem") == "Docker Desktop"
     return connection.connect().is_local and not is_desktop
 
 
 def _disk_usage(engine: Mapping[str, Any]) -> tuple[int | None, int | None]:
-    """What is free of it, and its size."""
+    """Return the free and total bytes of the engine's disk."""
     try:
         disk = os.statvfs(str(engine["DockerRootDir"]))
-    except (KeyError, OSError):  # not told, or not for the eyes of the panel
+    except (KeyError, OSError):  # not reported, or not accessible
         return None, None
     return disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize

@@ -1,4 +1,4 @@
-"""The container that the panel itself runs in, when it runs in one of the engine."""
+"""Detection of the container in which the panel itself runs, if any."""
 
 import re
 import socket
@@ -10,8 +10,8 @@ import docker.errors
 
 from clusters.drivers.docker.client import Client
 
-# The engine puts these files into every container, each mounted from a folder that is
-# named by the container's id; the host itself has no such mount.
+# Docker mounts these files into every container from a folder named after the container
+# ID; the host has no such mount.
 _CONTAINER_MOUNT = re.compile(
     r"/([0-9a-f]{64})/(?:userdata/)?(?:hostname|hosts|resolv\.conf)"
     r" /etc/(?:hostname|hosts|resolv\.conf) "
@@ -22,7 +22,7 @@ _SHORT_ID = re.compile(r"[0-9a-f]{12}")
 def detect_container_ids(
     mounts: Path = Path("/proc/self/mountinfo"),
 ) -> tuple[str, ...]:
-    """By which ids the engine may know this process; empty outside of containers."""
+    """Return the possible IDs of this process's container; empty outside one."""
     try:
         found = _CONTAINER_MOUNT.findall(mounts.read_text())
     except OSError:  # not on Linux
@@ -33,7 +33,7 @@ def detect_container_ids(
 
 
 def find_own_container(client: Client, ids: tuple[str, ...]) -> dict[str, Any] | None:
-    """The container of the engine that has one of the ids and a network of its own."""
+    """Return the container with one of the IDs, unless it uses the host network."""
     for candidate in ids:
         try:
             inspected: dict[str, Any] = client.inspect_container(candidate)
@@ -49,8 +49,11 @@ def find_own_container(client: Client, ids: tuple[str, ...]) -> dict[str, Any] |
 def find_panel_containers(
     client: Client, own: Mapping[str, Any], network_id: str
 ) -> list[str]:
-    """Which workers of this panel are on a network: this one, and others beside it,
-    which run the same image as the same part of the same Compose project."""
+    """Return the IDs of this panel's worker containers on a network.
+
+    These are this container and others with the same image, Compose project and
+    service.
+    """
     connected = client.inspect_network(network_id).get("Containers") or {}
     found = []
     for container in connected:

@@ -1,4 +1,4 @@
-"""The verbs of the Docker driver that look and change nothing."""
+"""Read-only methods of the Docker driver."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -36,7 +36,7 @@ _MAX_LINE_LENGTH = 4000
 
 
 class DockerInspector:
-    """One engine, as it is."""
+    """Read-only access to one Docker engine."""
 
     def __init__(self, engine: Connection, repository: str) -> None:
         self._engine = engine
@@ -59,8 +59,11 @@ class DockerInspector:
         return seen.parse_image(image, reference)
 
     def find_network(self, name: str) -> ObservedObject | None:
-        """The engine's filter matches parts of names, and old engines allow two of one
-        name: then one that the panel made is meant, or else the oldest."""
+        """Return the network with exactly this name, or None.
+
+        Docker's filter also matches partial names, and old engines allow duplicate
+        names. Among duplicates, one created by the panel wins, then the oldest.
+        """
         found = self._network(name)
         return seen.parse_network(found) if found else None
 
@@ -90,7 +93,7 @@ class DockerInspector:
                 found = seen.parse_inspected_container(client.inspect_container(name))
             except docker.errors.NotFound:
                 return None
-        # The engine also takes the beginning of an id for a name.
+        # Docker also accepts an ID prefix in place of a name.
         return found if found.name == name else None
 
     def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
@@ -165,11 +168,11 @@ class DockerInspector:
         return tuple(line[:_MAX_LINE_LENGTH] for line in log_lines[-lines:])
 
     def endpoint(self, name: str, published: str) -> str:
-        """From within a container of the engine, members are reached by name."""
+        """Return NAME:PORT from inside a container, otherwise the published address."""
         return f"{name}:{CLIENT_PORT}" if self._runs_in_container() else published
 
     def published_udp(self, name: str, port: int) -> str:
-        """Ports of a distant engine's own 127.0.0.1 are out of reach."""
+        """Return the service's HOST:PORT; a remote engine's loopback is unreachable."""
         with self._engine.use_client() as client:
             try:
                 container = client.inspect_container(name)
@@ -204,7 +207,7 @@ def _installation_filter(installation: str) -> dict[str, list[str]]:
 
 
 def _prefer_digest(reference: str) -> str:
-    """A digest says more than a tag, and not every engine takes both."""
+    """Drop the tag if there is a digest; not every engine accepts both."""
     parts = split_reference(reference)
     return f"{parts[0]}@{parts[2]}" if parts and parts[2] else reference
 

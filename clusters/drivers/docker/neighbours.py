@@ -1,4 +1,4 @@
-"""What others already use on the engine: names on a network and published ports."""
+"""Network names, addresses and published ports already in use on an engine."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -12,7 +12,7 @@ _WILDCARD_ADDRESSES = frozenset({"", "0.0.0.0", "::"})  # noqa: S104 (compared, 
 
 
 def names_taken(client: Client, network: str) -> Mapping[str, str]:
-    """Every name that the network resolves, or will once its container starts."""
+    """Map each name on the network to its container, including stopped ones."""
     taken: dict[str, str] = {}
     for container in _iter_containers(client, network):
         owner = container["Name"].removeprefix("/")
@@ -21,7 +21,7 @@ def names_taken(client: Client, network: str) -> Mapping[str, str]:
 
 
 def address_of(client: Client, network: str, name: str) -> str:
-    """The address that the network resolves a name to; empty when it does not."""
+    """Return the address that the network resolves a name to, or ""."""
     found = (
         c
         for c in _iter_containers(client, network)
@@ -32,7 +32,7 @@ def address_of(client: Client, network: str, name: str) -> str:
 
 
 def _iter_containers(client: Client, network: str) -> Iterator[Mapping[str, Any]]:
-    """The containers of a network, running or not."""
+    """Yield the running and stopped containers of a network."""
     for listed in client.containers(all=True, filters={"network": [network]}):
         try:
             yield client.inspect_container(listed["Id"])
@@ -45,17 +45,17 @@ def _endpoint(container: Mapping[str, Any], network: str) -> Mapping[str, Any]:
 
 
 def iter_container_names(container: Mapping[str, Any], network: str) -> Iterator[str]:
-    """What a container that was inspected is called on a network."""
+    """Yield the names and aliases of an inspected container on a network."""
     endpoint = _endpoint(container, network)
     yield container["Name"].removeprefix("/")
     yield from endpoint.get("Aliases") or ()
-    yield from endpoint.get("DNSNames") or ()  # all of them, on newer engines
+    yield from endpoint.get("DNSNames") or ()  # full list, on newer engines
 
 
 def published_ports(
     client: Client, address: str, ports: Iterable[int]
 ) -> Mapping[int, str]:
-    """Those of the ports that a running container has published already."""
+    """Map each of the ports that a running container publishes to its owner."""
     wanted = set(ports)
     return {
         port["PublicPort"]: f"container {listed_name(container)}"

@@ -1,4 +1,4 @@
-"""The verbs of the Docker driver that change networks, and who is on them."""
+"""Docker driver methods that manage networks and their attached containers."""
 
 from collections.abc import Mapping
 
@@ -14,7 +14,7 @@ from clusters.drivers.docker.refusals import get_error_message, translate_api_er
 
 
 class NetworkMixin(DockerInspector):
-    """The networks of one engine."""
+    """Network methods of the Docker driver."""
 
     def create_network(
         self, name: str, labels: Mapping[str, str], subnet: str = ""
@@ -42,7 +42,7 @@ class NetworkMixin(DockerInspector):
                 client.remove_network(network_id)
 
     def _disconnect_panel_containers(self, client: Client, network_id: str) -> int:
-        """Another worker of this panel may be on the network too; how many were."""
+        """Disconnect all of this panel's workers and return how many there were."""
         own = self._own_container()
         panels = inside.find_panel_containers(client, own, network_id) if own else []
         for panel in panels:
@@ -73,8 +73,11 @@ class NetworkMixin(DockerInspector):
     def connect_instance(
         self, network: str, instance_id: str, aliases: tuple[str, ...]
     ) -> None:
-        """For a container that does not run, the engine would write down anything: so
-        that its network is there, and what it is called, is looked at first."""
+        """Connect a container to a network, unless it is already connected.
+
+        Docker validates nothing for a stopped container, so the network's existence and
+        the container's aliases are checked first.
+        """
         with self._engine.use_client() as client:
             client.inspect_network(network)
             if _is_connected(client, network, instance_id, aliases):
@@ -88,7 +91,7 @@ class NetworkMixin(DockerInspector):
                     raise
 
     def disconnect_instance(self, network: str, instance_id: str) -> None:
-        """One that is gone, or whose network is, is off the network as well."""
+        """Disconnect a container; a missing container or network is not an error."""
         with self._engine.use_client() as client:
             _disconnect(client, instance_id, network)
 
@@ -106,7 +109,10 @@ def _disconnect(client: Client, container: str, network: str) -> None:
 def _is_connected(
     client: Client, network: str, instance_id: str, aliases: tuple[str, ...]
 ) -> bool:
-    """One that is there under other names stays: others may use it there."""
+    """Return whether the container is connected; raise if it lacks an alias.
+
+    It is not reconnected because others may be using it under its current names.
+    """
     container = client.inspect_container(instance_id)
     if network not in container["NetworkSettings"]["Networks"]:
         return False
@@ -129,7 +135,7 @@ def _is_connected(
 def _network_in_use_error(
     client: Client, network_id: str, error: docker.errors.APIError
 ) -> BackendError:
-    """Older engines do not say who is still on the network."""
+    """Return an error naming the connected containers, which older engines omit."""
     if "active endpoints" not in get_error_message(error):
         return translate_api_error(error)
     connected = client.inspect_network(network_id).get("Containers") or {}

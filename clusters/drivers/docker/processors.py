@@ -1,6 +1,6 @@
-"""For which processor the program of a container is made, when the kernel refuses it.
+"""Diagnosis of "exec format error": the CPU architecture of a container's binary.
 
-An image may say one thing of itself and hold another, so the program itself is read.
+Image metadata can be wrong, so the binary's ELF header is read.
 """
 
 from collections.abc import Sequence
@@ -11,7 +11,7 @@ from clusters.drivers.docker.client import Client
 
 EXEC_FORMAT_ERROR = "exec format error"
 
-# The numbers of processors in the header of an ELF file, with Go's names for them.
+# ELF machine numbers and their Go architecture names.
 _ELF_ARCHITECTURES = {
     3: "386",
     22: "s390x",
@@ -31,9 +31,9 @@ _LITTLE_ENDIAN = 1
 def describe_mismatch(
     client: Client, container: str, log: Sequence[str]
 ) -> tuple[str, ...]:
-    """One line more for a log that ends with the kernel's refusal: both processors.
+    """Return an extra log line naming both architectures after an exec failure.
 
-    Nothing when they are the same, or when one of them is not known.
+    Returns nothing if they are equal or either is unknown.
     """
     if not log or EXEC_FORMAT_ERROR not in log[-1]:
         return ()
@@ -52,7 +52,7 @@ def describe_mismatch(
 
 
 def parse_elf_architecture(header: bytes) -> str:
-    """The processor that the first bytes of a program name; empty for anything else."""
+    """Return the architecture in an ELF header, or "" if it is not recognized."""
     if not header.startswith(_ELF_MAGIC) or len(header) < _MACHINE_FIELD.stop:
         return ""
     is_little = header[_BYTE_ORDER_OFFSET] == _LITTLE_ENDIAN
@@ -65,6 +65,6 @@ def parse_elf_architecture(header: bytes) -> str:
 def _get_image_architecture(client: Client, image: str) -> str:
     try:
         inspected = client.inspect_image(image)  # type: ignore[no-untyped-call]
-    except docker.errors.ImageNotFound:  # it was removed since
+    except docker.errors.ImageNotFound:  # removed since then
         return ""
     return str(inspected.get("Architecture") or "")

@@ -1,8 +1,8 @@
-"""Fetch an image: progress layer by layer, a clock for stalls, an end when asked.
+"""Image pulls with per-layer progress, stall detection and cancellation.
 
-The engine's answer is read in a thread of its own, for neither the wait for its first
-line nor the wait between two lines can be interrupted. Who gives up leaves the thread:
-it hangs up at the next line, or when the silence has lasted as long as a stall.
+The engine's response is read in a separate thread because waiting for a line cannot be
+interrupted. A canceled pull abandons the thread, which disconnects at the next line or
+after the stall timeout.
 """
 
 import json
@@ -23,9 +23,9 @@ from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.refusals import get_error_message
 from clusters.drivers.docker.registry import translate_pull_error
 
-# How often at most `progress` is told.
+# Minimum interval between calls of `progress`.
 _TICK_SECONDS = 0.5
-# How often at least `stop` is asked.
+# Maximum interval between calls of `stop`.
 _STOP_SECONDS = 0.1
 # The reader waits longer than the stall limit, so that the stall is what is reported.
 _GRACE_SECONDS = 2.0
@@ -38,7 +38,7 @@ Line = dict[str, Any]
 
 @dataclass(slots=True)
 class Layer:
-    """One layer: its bytes as far as they came, and the last the engine told of it."""
+    """One image layer: the bytes downloaded and the engine's last event for it."""
 
     current: int = 0
     total: int = 0
@@ -51,16 +51,15 @@ class Layer:
 
 @dataclass(slots=True)
 class PullProgress:
-    """What the lines of a pull add up to."""
+    """The accumulated progress of a pull."""
 
     status: str = ""
     layers: dict[str, Layer] = field(default_factory=dict)
 
     def record(self, line: Line) -> bool:
-        """Take in one line; whether it says anything new.
+        """Record one progress line and return whether it shows progress.
 
-        Newer engines repeat themselves while nothing comes, and older ones count down
-        to their next try.
+        Newer engines repeat lines while stalled, and older ones count down to a retry.
         """
         before, self.status = self.status, str(line.get("status", ""))
         name = str(line.get("id", ""))
@@ -91,7 +90,7 @@ class PullProgress:
 
 
 class ImagePull:
-    """One pull and the thread that reads it."""
+    """One image pull and the thread that reads its progress."""
 
     def __init__(self, client: Client, reference: str, stall_seconds: float) -> None:
         self.reference = reference
@@ -123,8 +122,7 @@ class ImagePull:
                 raise self._stalled_error()
 
     def _drain(self, stop: StopCheck) -> tuple[bool, bool]:
-        """What arrived within one tick, or until the stop: whether anything moved,
-        whether it ended."""
+        """Process lines for one tick or until stopped; return (progressed, ended)."""
         deadline = time.monotonic() + min(_TICK_SECONDS, self._stall_seconds)
         progressed = False
         while not stop() and (remaining := deadline - time.monotonic()) > 0:
@@ -188,7 +186,7 @@ class ImagePull:
 
 
 def name_and_tag(reference: str) -> tuple[str, str]:
-    """What is asked for; a digest is more exact than a tag."""
+    """Split a reference into name and tag, preferring a digest to the tag."""
     parts = split_reference(reference)
     if parts is None or not (parts[1] or parts[2]):
         raise BackendError(

@@ -1,8 +1,7 @@
-"""Which images a registry offers, asked through the engine and remembered for a while.
+"""Cache of which images a registry has, queried through the Docker engine.
 
-A registry can take long to answer or not to answer at all, so it is asked by a thread;
-only the first to want to know waits, and not long. Later answers are refreshed behind
-the back of those who use the old ones.
+A registry can be slow or unresponsive, so a background thread queries it. Only the
+first caller waits, briefly. Later callers get cached results while they are refreshed.
 """
 
 import threading
@@ -14,12 +13,12 @@ from clusters.drivers.docker.connection import Connection
 
 FIRST_WAIT_SECONDS = 3.0
 _CACHE_SECONDS = 600.0
-# An answer that did not come is asked for again sooner: the network may be back.
+# Failed queries are retried sooner because the network may have recovered.
 _RETRY_SECONDS = 120.0
 
 
 class RegistryCache:
-    """What is known of the registry behind one engine."""
+    """Cached image availability for one engine's registry."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -30,7 +29,7 @@ class RegistryCache:
         self._has_waited = False
 
     def filter_available(self, references: Sequence[str]) -> frozenset[str]:
-        """Those that can be pulled, as far as is known in the time there is."""
+        """Return the references known to be pullable, refreshing stale entries."""
         thread = self._refresh(references)
         if thread is not None and not self._has_waited:
             self._has_waited = True
@@ -38,7 +37,7 @@ class RegistryCache:
         return frozenset(r for r in references if self._available.get(r))
 
     def has(self, reference: str) -> bool:
-        """Whether it could be pulled when it was last asked for; asks nothing."""
+        """Return whether the image was pullable at the last query; makes no request."""
         return bool(self._available.get(reference))
 
     def _refresh(self, references: Sequence[str]) -> threading.Thread | None:
@@ -59,7 +58,7 @@ class RegistryCache:
             return self._thread
 
     def _query_all(self, references: Sequence[str]) -> None:
-        """Newest first; a registry that is silent once is not asked for the rest."""
+        """Query the references in order (newest first) until one gets no response."""
         unresponsive = False
         for reference in references:
             exists = None if unresponsive else self._query(reference)
@@ -69,7 +68,7 @@ class RegistryCache:
             self._stale_at[reference] = time.monotonic() + ttl
 
     def _query(self, reference: str) -> bool | None:
-        """Whether the registry has the image; None when it did not say."""
+        """Return whether the registry has the image, or None if unknown."""
         try:
             with self._connection.use_client() as client:
                 return client.registry_has(reference)

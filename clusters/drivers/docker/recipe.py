@@ -1,8 +1,7 @@
-"""The containers of members and services: everything the engine is told about them.
+"""Request bodies for creating member, service and temporary containers.
 
-The whole of it is made here from a Launch or a Service; nothing passes through
-unseen. The panel never asks for privileges, for folders of the host or for the host's
-own network.
+Every field is built here from a LaunchSpec or ServiceSpec; nothing is passed through
+unchecked. The panel never requests privileges, host folders or the host network.
 """
 
 import re
@@ -35,26 +34,26 @@ from clusters.drivers.restoring import (
     STANDALONE_FLAGS,
 )
 
-# Where a container that restores finds the snapshot: not where it puts the data.
+# The snapshot's location in a restore container, outside the data directory.
 SNAPSHOT_DIR, SNAPSHOT_FILE = "/snapshot", "snapshot.db"
 ETCDUTL, ETCDCTL = "/usr/local/bin/etcdutl", "/usr/local/bin/etcdctl"
 _NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.-]*")
-# Modes of the engine rather than networks; none resolves the names of members.
+# Docker network modes rather than networks; none of them resolves member names.
 _NETWORK_MODES = frozenset({"host", "none", "bridge", "default"})
 
 
 def build_member_body(launch: LaunchSpec) -> dict[str, Any]:
-    """The body of the engine's create call."""
+    """Return the create request body for a member's container."""
     _check_names(launch)
     return create_body(_describe_container(launch), launch.labels)
 
 
 def create_body(description: Container, labels: Mapping[str, str]) -> dict[str, Any]:
-    """The description of a member's container as the engine reads it."""
+    """Convert a container description into Docker's create request body."""
     return {
         "Image": description.image,
         "Hostname": description.hostname,
-        # No shell is assumed, and no entry point of the image comes before etcd.
+        # Run etcd directly, without a shell or the image's entry point.
         "Entrypoint": [],
         "Cmd": list(description.command),
         "Labels": {**description.labels, **labels},
@@ -104,10 +103,11 @@ def _describe_container(launch: LaunchSpec) -> Container:
 
 
 def build_service_body(request: ServiceSpec) -> dict[str, Any]:
-    """The same for a container that helps members to meet; any image may be one.
+    """Return the create request body for a discovery helper, using any image.
 
-    Its file system is read-only but for the folders of its files, which are volumes
-    without a name: the engine takes files into them alone, and removes them with it.
+    Its file system is read-only except for the folders of its files. These are
+    anonymous volumes: Docker copies files only into volumes, and removes them with the
+    container.
     """
     _check_network(request.network)
     port = f"{request.published_udp}/udp"
@@ -129,8 +129,8 @@ def build_service_body(request: ServiceSpec) -> dict[str, Any]:
             ],
             "RestartPolicy": {"Name": "no"},
             **_confinement_config(DEFAULT_LIMITS),
-            # The binary of the official image is marked with it, and the kernel runs no
-            # program that is marked with what its container may never have.
+            # The official image's binary has this file capability, and the kernel
+            # refuses to run a binary whose capabilities the container lacks.
             "CapAdd": ["NET_BIND_SERVICE"],
         },
         "NetworkingConfig": _networking_config(
@@ -140,7 +140,7 @@ def build_service_body(request: ServiceSpec) -> dict[str, Any]:
 
 
 def build_restore_body(request: VolumeRestoreSpec) -> dict[str, Any]:
-    """A container that makes the data of a member from a snapshot, and ends."""
+    """Return the body for a container that restores a snapshot and exits."""
     snapshot_mount = {
         "Type": "volume",
         "Target": SNAPSHOT_DIR,
@@ -160,7 +160,7 @@ def build_restore_body(request: VolumeRestoreSpec) -> dict[str, Any]:
 
 
 def build_verification_body(request: VolumeRestoreSpec) -> dict[str, Any]:
-    """A member that nobody reaches but who enters its container."""
+    """Return the body for a verification member, reachable only through exec."""
     return _build_isolated_body(
         request.image, _STANDALONE_COMMAND, _data_mount(request.volume, request.labels)
     )
@@ -169,7 +169,7 @@ def build_verification_body(request: VolumeRestoreSpec) -> dict[str, Any]:
 def build_offline_member_body(
     request: OfflineSnapshotSpec, volume: str
 ) -> dict[str, Any]:
-    """The same on the data of a member whose cluster has lost its majority."""
+    """Return the body for an isolated member on data that has lost quorum."""
     data = _data_mount(volume, request.labels)
     return _build_isolated_body(
         request.image, [*_STANDALONE_COMMAND, FORCE_NEW_CLUSTER], data
@@ -179,7 +179,7 @@ def build_offline_member_body(
 def build_volume_access_body(
     request: OfflineSnapshotSpec, volume: str
 ) -> dict[str, Any]:
-    """A container that never runs: by it the engine reads and fills a volume."""
+    """Return the body for a never-started container that exposes a volume."""
     return _build_isolated_body(
         request.image, [ETCD, "--version"], _data_mount(volume, request.labels)
     )
@@ -197,7 +197,7 @@ _STANDALONE_COMMAND = [
 def _build_isolated_body(
     image: str, command: list[str], *mounts: dict[str, Any]
 ) -> dict[str, Any]:
-    """Without a network, and none of the cluster's own containers."""
+    """Return the body for a container with no network and no cluster labels."""
     return {
         "Image": image,
         "Entrypoint": [],
@@ -215,13 +215,13 @@ def _build_isolated_body(
 def _networking_config(
     network: str, address: str, aliases: tuple[str, ...]
 ) -> dict[str, Any]:
-    """How a container is found on its network."""
+    """Return a container's aliases and fixed address on its network."""
     fixed = {"IPAMConfig": {"IPv4Address": address}} if address else {}
     return {"EndpointsConfig": {network: {"Aliases": list(aliases), **fixed}}}
 
 
 def _confinement_config(bounds: ContainerLimits) -> dict[str, Any]:
-    """The host settings that confine a container and end its log."""
+    """Return the host settings that confine a container and limit its log."""
     limits = {
         **({"Memory": memory_bytes(bounds.memory)} if bounds.memory else {}),
         **({"NanoCpus": round(float(bounds.cpus) * 10**9)} if bounds.cpus else {}),
@@ -239,7 +239,7 @@ def _confinement_config(bounds: ContainerLimits) -> dict[str, Any]:
 
 
 def _data_mount(volume: str, labels: Mapping[str, str]) -> dict[str, Any]:
-    """The volume. Should it vanish now, the engine makes it anew: with our labels."""
+    """Return the data volume mount, with labels in case Docker recreates it."""
     return {
         "Type": "volume",
         "Source": volume,

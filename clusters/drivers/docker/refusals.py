@@ -1,7 +1,7 @@
-"""What Docker says when it says no, turned into errors with a code and advice.
+"""Translation of Docker API errors into error codes and advice.
 
-Docker answers most refusals with status 500, so the words decide; those of Docker
-Engine 20.10 to 29 are known here.
+Docker returns status 500 for most errors, so they are matched by message. The patterns
+cover Docker Engine 20.10 to 29.
 """
 
 import re
@@ -18,8 +18,8 @@ _DISK_FULL_ADVICE = say(
 )
 _PORT_IN_USE_ADVICE = say("Stop the program that uses the port, or choose other ports.")
 
-# The end of a published port that is on the engine's machine. Engine 28 writes the end
-# inside the container behind it; older ones leave the brackets of an IPv6 address out.
+# The host side of a published port. Engine 28 appends the container side; older engines
+# omit the brackets of an IPv6 address.
 _PUBLISHED = (
     r"(?P<address>[\d.]+|\[[^\]]*\]|(?<=Bind for )[\da-f:.]+):(?P<port>\d+)(?:-\d+)?"
     r"(?::(?:[\d.]+|\[[^\]]*\]):\d+)?[^:]*: (?:bind: )?"
@@ -28,7 +28,7 @@ _PUBLISHED = (
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ErrorPattern:
-    """One thing that Docker says. Named groups of `pattern` are values of `text`."""
+    """A known Docker error. Named groups in `pattern` fill in `text`."""
 
     pattern: str
     code: str
@@ -36,7 +36,7 @@ class ErrorPattern:
     advice: Text = NOTHING
 
     def match(self, message: str) -> BackendError | None:
-        """The error, when these are the words."""
+        """Return the BackendError if the message matches, otherwise None."""
         found = re.search(self.pattern, message, re.IGNORECASE)
         if found is None:
             return None
@@ -167,7 +167,7 @@ _ERROR_PATTERNS = (
 
 
 def get_error_message(error: docker.errors.DockerException) -> str:
-    """What the engine itself said, without the SDK's preface."""
+    """Return the engine's own error message, without the SDK's prefix."""
     explanation = getattr(error, "explanation", None)
     return " ".join(str(explanation or error).split())
 
@@ -177,7 +177,7 @@ def match_error(patterns: Iterable[ErrorPattern], message: str) -> BackendError 
 
 
 def translate_api_error(error: docker.errors.DockerException) -> BackendError:
-    """The error for an answer of the engine that is a refusal."""
+    """Return the BackendError for an error response from the engine."""
     message = get_error_message(error)
     known = match_error(_ERROR_PATTERNS, message)
     if known is not None:

@@ -1,4 +1,4 @@
-"""What a registry refuses, in the words that engines repeat of it."""
+"""Translation of registry errors, as relayed by Docker, into codes and advice."""
 
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
@@ -47,7 +47,7 @@ _NOT_FOUND_MESSAGES = ("manifest unknown", "name unknown", "not found", "no such
 
 
 def translate_pull_error(message: str, reference: str) -> BackendError:
-    """The error for a pull that the engine gave up."""
+    """Return the BackendError for a failed pull."""
     known = match_error(_ERROR_PATTERNS, message)
     if known is not None:
         return known

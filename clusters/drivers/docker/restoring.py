@@ -1,5 +1,7 @@
-"""Snapshots on a Docker engine: restored by a container that ends when it is done, and
-tried by a member that has no network."""
+"""Snapshot restore, verification and offline snapshots on a Docker engine.
+
+A one-off container restores a snapshot, and a member without a network verifies it.
+"""
 
 import threading
 import time
@@ -42,13 +44,15 @@ _POLL_SECONDS = 0.1
 
 
 class RestoreMixin(DockerInspector):
-    """The verbs of the Docker driver about snapshots."""
+    """Snapshot methods of the Docker driver."""
 
     def restore_volume(
         self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        """Only a container that ended without an error proves a restore, so a volume
-        that is there already is made anew."""
+        """Restore a snapshot into a volume, recreating the volume if it exists.
+
+        Only a container's successful exit shows that a restore is complete.
+        """
         name = f"{request.volume}-restore"
         with self._engine.use_client() as client:
             _remove(client, name, request.volume)
@@ -106,7 +110,10 @@ class RestoreMixin(DockerInspector):
     def rescued(
         self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
     ) -> Iterator[OfflineDatabase]:
-        """The copy passes through the panel, for engines copy no volumes."""
+        """Apply the WAL in a copy of the volume and download the database.
+
+        The copy passes through the panel because Docker cannot copy volumes.
+        """
         copy = f"{request.volume}-rescue"
         names = _offline_container_names(copy)
         with self._engine.use_client() as client:
@@ -138,7 +145,7 @@ class RestoreMixin(DockerInspector):
 
 
 def remove_temporary_containers(client: Client, volume: str) -> bool:
-    """Remove containers that only worked on a volume; False when there are none."""
+    """Remove a volume's temporary containers; return whether there were any."""
     copy = f"{volume}-rescue"
     names = (*_offline_container_names(copy), f"{volume}-restore")
     listed = client.containers(all=True, filters={"volume": volume})
@@ -150,12 +157,16 @@ def remove_temporary_containers(client: Client, volume: str) -> bool:
 
 
 def _offline_container_names(copy: str) -> tuple[str, ...]:
-    """Container names; only earlier versions of the panel created `-to`."""
+    """Return the container names; only older panel versions created `-to`."""
     return (f"{copy}-from", f"{copy}-to", f"{copy}-member")
 
 
 def _remove_all(client: Client, containers: Sequence[str], volume: str) -> None:
-    """The first container goes last: `remove_temporary_containers` finds the rest by it."""
+    """Remove the containers and the volume.
+
+    The first container goes last because `remove_temporary_containers` finds the others
+    through it.
+    """
     first, *others, last = containers
     for name in others:
         _remove(client, name)
@@ -171,7 +182,7 @@ def _create(client: Client, body: dict[str, Any], name: str) -> str:
 
 
 def _remove(client: Client, container: str, *volumes: str) -> None:
-    """What is not there is no error; with a container goes its copy of the file."""
+    """Remove a container, its snapshot copy and the volumes, if they exist."""
     with suppress(docker.errors.NotFound):
         client.remove_container(container, force=True, v=True)
     for volume in volumes:
@@ -194,7 +205,10 @@ def _read_log(client: Client, container: str) -> list[str]:
 
 
 def _wait_until_ready(client: Client, container_id: str, stop: StopCheck) -> bool:
-    """etcd answers clients only after it has applied its WAL and elected a leader."""
+    """Return whether the member responds before it exits or the timeout passes.
+
+    etcd serves clients only after it has applied its WAL and elected a leader.
+    """
     deadline = time.monotonic() + START_SECONDS
     while not Etcdctl(client, container_id, None).is_responding():
         if stop():
@@ -209,8 +223,11 @@ def _wait_until_ready(client: Client, container_id: str, stop: StopCheck) -> boo
 def _wait_until_writable(
     client: Client, container_id: str, etcdctl: Etcdctl, stop: StopCheck
 ) -> None:
-    """Partly restored data accepts no write. Alarms stored in the snapshot would refuse
-    it too, so they are disarmed first."""
+    """Wait for the member and test a write, which partly restored data rejects.
+
+    Alarms stored in the snapshot would also block the write, so they are disarmed
+    first.
+    """
     if not _wait_until_ready(client, container_id, stop):
         raise verification_failed_error()
     etcdctl.run("alarm", "disarm")
@@ -228,7 +245,7 @@ def _read_state(etcdctl: Etcdctl, revision: int) -> RestoredState:
         f"--rev={revision}",
     )
     counted = etcdctl.run_json(*count_command)
-    # Before 3.5.10, etcd hashes a compacted latest revision only if asked for 0.
+    # Before 3.5.10, etcd hashes a compacted latest revision only if given revision 0.
     at = 0 if counted["header"]["revision"] == revision else revision
     hashed = etcdctl.run_json("endpoint", "hashkv", f"--rev={at}")
     hash_info = hashed[0]["HashKV"]

@@ -1,4 +1,4 @@
-"""What the engine's answers say, as the panel sees containers, networks and images."""
+"""Parsers that turn Docker API responses into the panel's observed objects."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -13,8 +13,8 @@ from clusters.core.observed import (
     RunState,
 )
 
-# A paused container still holds its ports and its data, so it counts as running; a
-# dead one, and one whose removal was begun, will never run again.
+# A paused container still holds its ports and data, so it counts as running. Dead
+# containers and those being removed never run again.
 _STATES = {
     "created": RunState.CREATED,
     "running": RunState.RUNNING,
@@ -32,7 +32,7 @@ def parse_network(network: Mapping[str, Any]) -> ObservedObject:
 
 
 def iter_subnets(network: Mapping[str, Any]) -> Iterator[str]:
-    """Its IPv4 subnets; the engine's own modes of network have none."""
+    """Yield a network's IPv4 subnets; Docker's network modes have none."""
     for pool in (network.get("IPAM") or {}).get("Config") or ():
         subnet = str(pool.get("Subnet", ""))
         if subnet and ":" not in subnet:
@@ -40,28 +40,28 @@ def iter_subnets(network: Mapping[str, Any]) -> Iterator[str]:
 
 
 def published_udp(container: Mapping[str, Any], port: int) -> str:
-    """Where a running container's port is published; the address may be any."""
+    """Return the loopback HOST:PORT of a published UDP port, or ""."""
     ports = container["NetworkSettings"].get("Ports") or {}
     bound = ports.get(f"{port}/udp") or ()
     return next((f"127.0.0.1:{entry['HostPort']}" for entry in bound), "")
 
 
 def first_address(container: Mapping[str, Any], port: int) -> str:
-    """A running container's port as its neighbours dial it."""
+    """Return the HOST:PORT at which other containers reach this one, or ""."""
     networks = container["NetworkSettings"].get("Networks") or {}
     addresses = (entry.get("IPAddress") for entry in networks.values())
     return next((f"{address}:{port}" for address in addresses if address), "")
 
 
 def parse_volume(volume: Mapping[str, Any]) -> ObservedVolume:
-    """A volume has no id but its name."""
+    """Parse a volume; its name also serves as its ID."""
     return ObservedVolume(
         id=volume["Name"], name=volume["Name"], labels=volume.get("Labels") or {}
     )
 
 
 def parse_inspected_container(container: Mapping[str, Any]) -> ObservedInstance:
-    """A container that was inspected."""
+    """Parse the result of a container inspect call."""
     state = container["State"]
     run_state = _STATES.get(state["Status"], RunState.EXITED)
     ended = run_state in {RunState.EXITED, RunState.RESTARTING}
@@ -83,7 +83,7 @@ def parse_inspected_container(container: Mapping[str, Any]) -> ObservedInstance:
 
 
 def parse_listed_container(container: Mapping[str, Any]) -> ObservedInstance:
-    """A container of a list, which tells neither start nor restarts nor policy."""
+    """Parse a container list entry, which lacks start time, restarts and policy."""
     run_state = _STATES.get(container["State"], RunState.EXITED)
     code = _EXIT_CODE.search(container.get("Status", ""))
     ended = run_state in {RunState.EXITED, RunState.RESTARTING}
@@ -99,13 +99,13 @@ def parse_listed_container(container: Mapping[str, Any]) -> ObservedInstance:
 
 
 def listed_name(container: Mapping[str, Any]) -> str:
-    """A dead container has no name any more; then it goes by its ID."""
+    """Return a listed container's name, or its short ID if it is dead."""
     names = container.get("Names") or [container["Id"][:12]]
     return str(names[0]).removeprefix("/")
 
 
 def parse_image(image: Mapping[str, Any], reference: str) -> ObservedImage:
-    """Pinned by the digest that its repository knows, or else by its own id."""
+    """Parse an image, pinned by its repository digest or else by its ID."""
     parts = split_reference(reference)
     repository = normalize_repository(parts[0]) if parts else ""
     digests = image.get("RepoDigests") or ()
@@ -116,12 +116,12 @@ def parse_image(image: Mapping[str, Any], reference: str) -> ObservedImage:
 
 
 def normalize_repository(name: str) -> str:
-    """The name of a repository as engines print it: docker.io is left out."""
+    """Return a repository name as Docker prints it, without docker.io."""
     for prefix in ("docker.io/", "index.docker.io/"):
         name = name.removeprefix(prefix)
     return name.removeprefix("library/")
 
 
 def list_tags(images: list[Mapping[str, Any]]) -> tuple[str, ...]:
-    """Every reference by name and tag, sorted."""
+    """Return all NAME:TAG references of the images, sorted."""
     return tuple(sorted({tag for image in images for tag in image["RepoTags"] or ()}))

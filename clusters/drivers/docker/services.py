@@ -1,4 +1,4 @@
-"""The verbs of the Docker driver for containers that are no members."""
+"""Docker driver methods for helper containers that are not members."""
 
 from collections.abc import Mapping
 
@@ -12,7 +12,7 @@ from clusters.drivers.docker.looking import DockerInspector
 
 
 class ServiceMixin(DockerInspector):
-    """Helpers of clusters, such as DNS servers."""
+    """Methods for a cluster's helper containers, such as DNS servers."""
 
     def create_service(self, service: ServiceSpec) -> None:
         body = recipe.build_service_body(service)
@@ -33,7 +33,7 @@ class ServiceMixin(DockerInspector):
                 ) from error
 
     def start_service(self, instance_id: str, files: Mapping[str, str]) -> None:
-        """What was put before is put again: whether all of it was, nobody can tell."""
+        """Write all files and start; an earlier write may have been incomplete."""
         with self._engine.use_client() as client:
             for folder, archive in archives.pack_by_folder(files).items():
                 client.put_archive(instance_id, folder, archive)

@@ -1,7 +1,8 @@
-"""What TLS to an engine needs: who signed its certificate, and who the panel is.
+"""Validation and configuration of TLS certificates for a Docker engine.
 
-Who may use an engine owns its machine. So nothing goes over a network plain, and the
-engine's certificate is always checked, also where the Docker client would not do it.
+Access to an engine means control of its machine. Network traffic is therefore always
+encrypted and the engine's certificate always verified, even where the Docker CLI would
+skip it.
 """
 
 import os
@@ -21,10 +22,10 @@ _CLIENT_FILES = ("cert.pem", "key.pem")
 def validate_certificates(
     url: Value, folder: Path | None, context: Context | None, *, is_local: bool
 ) -> None:
-    """Raise when an engine cannot be reached safely with what is in the folder.
+    """Raise unless the folder's files allow a secure connection to the engine.
 
-    A context may leave the authority to the machine. Without a certificate of the
-    client the engine decides.
+    A context may rely on the system's CAs. A missing client certificate is left to the
+    engine to accept or reject.
     """
     if context and context.skips_verify and not _files_exist(folder, _CA_FILE):
         raise _unverified_error(url, context)
@@ -54,7 +55,7 @@ def validate_certificates(
 
 
 def build_tls_config(folder: Path) -> docker.tls.TLSConfig:
-    """The same for the SDK; without an authority the machine says whom to trust."""
+    """Return the SDK's TLS configuration; without ca.pem, use the system's CAs."""
     ca_file = str(folder / _CA_FILE)
     if not _files_exist(folder, _CA_FILE):
         ca_file = ssl.get_default_verify_paths().cafile or ""
@@ -67,7 +68,7 @@ def build_tls_config(folder: Path) -> docker.tls.TLSConfig:
 
 
 def has_client_certificate(folder: Path) -> bool:
-    """Whether the folder says who the panel is."""
+    """Return whether the folder has a client certificate and key."""
     return _files_exist(folder, *_CLIENT_FILES)
 
 

@@ -1,7 +1,7 @@
-"""The SDK's transport over a Unix socket, without its leaked sockets.
+"""A Unix socket transport for the Docker SDK that does not leak sockets.
 
 The SDK leaves a socket that failed to connect to the garbage collector. An engine that
-is down is dialled often, so the socket is closed at once here.
+is down is retried often, so the socket is closed immediately here.
 """
 
 import socket
@@ -15,7 +15,7 @@ from docker.transport.unixconn import (
 
 
 class _Connection(UnixHTTPConnection):
-    """One connection."""
+    """A connection that closes its socket if connecting fails."""
 
     def connect(self) -> None:
         opened = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
@@ -29,18 +29,18 @@ class _Connection(UnixHTTPConnection):
 
 
 class _Pool(UnixHTTPConnectionPool):
-    """The connections of one client."""
+    """The connection pool of one client."""
 
     def __init__(self, url: str, socket_path: str, seconds: int, size: int) -> None:
         super().__init__(url, socket_path, seconds, size)
         self._seconds = seconds
 
-    def _new_conn(self) -> Any:  # a protocol that only urllib3's own stubs name
+    def _new_conn(self) -> Any:  # the type exists only in urllib3's stubs
         return _Connection(self.base_url, self.socket_path, self._seconds)
 
 
 class UnixAdapter(UnixHTTPAdapter):
-    """What a session mounts for an engine that listens on a file."""
+    """A requests adapter for an engine that listens on a Unix socket."""
 
     def get_connection(
         self,

@@ -1,4 +1,4 @@
-"""Why an engine cannot be reached: absent, forbidden, silent, or no engine at all."""
+"""Errors for an unreachable Docker engine, each with a code and advice."""
 
 import errno
 import os
@@ -17,7 +17,7 @@ _START_ADVICE = say("Start Docker, for example with: sudo systemctl start docker
 def translate_connection_error(
     error: BaseException, address: EngineAddress
 ) -> Unavailable:
-    """Read from the chain of causes what the operating system said."""
+    """Return the Unavailable error that matches the underlying OS or TLS error."""
     causes = tuple(iter_causes(error))
     for cause in causes:
         if _lacks_client_certificate(cause, address):
@@ -32,7 +32,7 @@ def translate_connection_error(
 
 
 def is_timeout(error: BaseException) -> bool:
-    """Whether one waited for an answer until one gave up."""
+    """Return whether the error was caused by a timeout."""
     return any(isinstance(cause, TimeoutError) for cause in iter_causes(error))
 
 
@@ -157,7 +157,7 @@ def _no_response_error(address: EngineAddress, message: Text) -> Unavailable:
 
 
 def _lacks_client_certificate(error: BaseException, address: EngineAddress) -> bool:
-    """Whether the engine hung up on a panel that did not say who it is."""
+    """Return whether the engine disconnected and the panel had no certificate."""
     if address.certificates is None or tls.has_client_certificate(address.certificates):
         return False
     is_disconnect = isinstance(error, ssl.SSLError | ConnectionError)
@@ -211,7 +211,7 @@ def _tls_error(error: ssl.SSLError, address: EngineAddress) -> Unavailable:
 def _current_user() -> str:
     try:
         return pwd.getpwuid(os.geteuid()).pw_name
-    except KeyError:  # a number without a name, as in some containers
+    except KeyError:  # a UID without a name, as in containers
         return f"uid {os.geteuid()}"
 
 

@@ -65,7 +65,7 @@ from clusters.drivers.restoring import (
 )
 from clusters.etcd.wal import Position
 
-# Nothing named ETCD_ or LISTEN_: etcd refuses a variable that a flag shadows.
+# No ETCD_ settings or LISTEN_ variables: etcd rejects a variable that a flag shadows.
 _INHERITED_VARIABLES = (
     "PATH",
     "HOME",
@@ -83,7 +83,7 @@ _OWNER_LABEL = f"{LABEL}.installation"
 
 
 class ProcessDriver:
-    """A host whose members are processes of this machine, below one folder."""
+    """A host whose members are local processes, with their state in one folder."""
 
     def __init__(
         self,
@@ -132,12 +132,13 @@ class ProcessDriver:
             clock_ahead=0.0,
         )
 
-    # What is there
+    # Read-only methods
 
     def find_image(self, reference: str) -> ObservedImage | None:
-        """The binary of a version, given as `3.6.17` or in the tag of an image.
+        """Find the binary for a version, given as `3.6.17` or as an image tag.
 
-        Who looks for it is about to use it, so a release that was fetched then stays.
+        The caller is about to use it, so a downloaded release is marked as recently
+        used.
         """
         version = Version.parse(reference) or image_version(reference)
         if version is not None:
@@ -195,12 +196,12 @@ class ProcessDriver:
         with translate_os_errors(self._root):
             return last_lines(self._instances.path(name), lines)
 
-    # What changes it
+    # Methods that change the host
 
     def pull_image(
         self, reference: str, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        """Fetch the release with this version, for all process hosts of the panel."""
+        """Download this version's release, which all process hosts share."""
         version = Version.parse(reference) or image_version(reference)
         if version is None:
             raise self._missing_etcd_error(reference)
@@ -213,7 +214,7 @@ class ProcessDriver:
     def restore_volume(
         self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        """It appears when it is whole, so one that is there already is."""
+        """Create the volume atomically, so an existing one is always complete."""
         etcdutl = restoring.find_etcdutl(self._binaries())
 
         def fill(staging: Path) -> None:
@@ -278,7 +279,7 @@ class ProcessDriver:
             yield OfflineDatabase(database=folder / DATA_FOLDER / DATABASE_PATH)
 
     def _temporary_member_folder(self, labels: Mapping[str, str]) -> Path:
-        """One for each cluster, which runs one operation at a time."""
+        """Return one folder per cluster; a cluster runs one operation at a time."""
         return self._root / f"trial-{labels.get(f'{LABEL}.cluster', '')}"
 
     def remove_volume(self, name: str) -> None:
@@ -310,7 +311,7 @@ class ProcessDriver:
             "volume": launch.volume,
         }
         with translate_os_errors(self._root):
-            # Left by a restore that was killed and is now rolled back.
+            # Left by an interrupted restore that is now being rolled back.
             restoring.remove_temporary_member(
                 self._temporary_member_folder(launch.labels)
             )
@@ -322,7 +323,7 @@ class ProcessDriver:
             self._instances.put(name, _FILES_FOLDER, files)
 
     def start_instance(self, instance_id: str) -> None:
-        """Start it unless it runs; two workers that start it at once start it once."""
+        """Start the member unless it is running; concurrent calls start it once."""
         name, metadata = self._get_instance(instance_id)
         binary = self._require_binary(metadata["version"])
         self._check_volume(metadata["volume"])
@@ -344,13 +345,13 @@ class ProcessDriver:
         )
 
     def remove_instance(self, instance_id: str) -> None:
-        """End the process and forget it; its data stays."""
+        """Kill the process and remove its instance folder; the data is kept."""
         found = [
             n for n, c in self._instances.iter_metadata() if c.get("id") == instance_id
         ]
         for name in found:
             folder = self._instances.path(name)
-            # Gone in the meantime is as good as removed here.
+            # A folder that has disappeared in the meantime counts as removed.
             ignore_missing = suppress(FileNotFoundError)
             with (
                 translate_os_errors(self._root),
@@ -389,7 +390,9 @@ class ProcessDriver:
         )
 
     def _check_volume(self, name: str) -> None:
-        """A member without its data must not start empty: it would break its word."""
+        """Raise if the data is missing; an empty start would break Raft's
+        guarantees.
+        """
         if not (self._volumes.path(name) / DATA_FOLDER).is_dir():
             raise BackendError(
                 say("The data folder of {name} does not exist.", name=name),
@@ -445,6 +448,6 @@ def _environment() -> dict[str, str]:
 
 
 def _nearest_existing(path: Path) -> Path:
-    """The folder itself, or the nearest above it that is there and may be seen."""
-    # Path.exists() raises where it may not look.
+    """Return the path or its nearest ancestor that exists and is accessible."""
+    # Path.exists() raises on a permission error.
     return next(p for p in (path, *path.parents) if os.path.exists(p))  # noqa: PTH110

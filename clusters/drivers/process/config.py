@@ -1,4 +1,4 @@
-"""Read a member's settings back from its `launch.json`."""
+"""Reading a member's settings from its `launch.json`."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -1,10 +1,9 @@
-"""Control one etcd process: start it, find it again after a restart of the panel, stop
-it.
+"""Starting and stopping an etcd process, and finding it after a panel restart.
 
-Its folder has three files. `lock` is held by whoever starts the process (see sole.py).
-`pid.json` is written with the command line before the fork, and again with the PID: if
-the PID is missing, the command line finds the process. `exit.json` is written by the
-process that forked, because only a parent learns the exit code.
+Its folder has three control files. `lock` is held by the worker that starts the process
+(see lock.py). `pid.json` is written with the command line before the fork and again
+with the PID afterward; without a PID, the process is found by its command line.
+`exit.json` is written by the parent, the only process that learns the exit code.
 """
 
 import os
@@ -38,14 +37,14 @@ _WAITER_SECONDS = 0.2
 _CLOCK_TOLERANCE = 1.0
 _SIGNAL_EXIT_BASE = 128
 
-# The children of this very process; each has a thread that waits for its end.
+# This process's children by PID, each with the thread that waits for its exit.
 _CHILDREN: dict[int, threading.Thread] = {}
 os.register_at_fork(after_in_child=_CHILDREN.clear)
 
 
 @dataclass(frozen=True, slots=True)
 class ProcessStatus:
-    """What is known of the last time a member was started."""
+    """The state of a member's most recent process."""
 
     process: psutil.Process | None
     was_started: bool
@@ -55,7 +54,7 @@ class ProcessStatus:
 
 
 def get_status(folder: Path) -> ProcessStatus:
-    """Whether the member of this folder runs, by its pid file and its command line."""
+    """Return the member's process status, from its PID file and command line."""
     record = read_json(folder / "pid.json")
     argv, pid = record.get("argv"), record.get("pid")
     if not argv:
@@ -78,12 +77,12 @@ def get_status(folder: Path) -> ProcessStatus:
 
 
 def last_command(folder: Path) -> list[str]:
-    """The command line of its last start; empty when it was never started."""
+    """Return the command line of the last start; empty if it never started."""
     return list(read_json(folder / "pid.json").get("argv", ()))
 
 
 def start(folder: Path, argv: Sequence[str], environment: dict[str, str]) -> None:
-    """Fork it in a session of its own, unless it runs already."""
+    """Start the process in its own session, unless it is already running."""
     with member_lock(folder, unless=lambda: _is_running(folder)) as lock:
         if lock is None or _is_running(folder):
             _adopt(folder)
@@ -91,7 +90,7 @@ def start(folder: Path, argv: Sequence[str], environment: dict[str, str]) -> Non
         check_not_preempted(folder, lock)
         pid_file = folder / "pid.json"
         write_json(pid_file, {"argv": list(argv)}, durable=False)
-        check_not_preempted(folder, lock)  # who was frozen until now may be too late
+        check_not_preempted(folder, lock)  # this worker may have been frozen
         try:
             process = _fork(folder, argv, environment, lock)
         except OSError:
@@ -111,15 +110,15 @@ def start(folder: Path, argv: Sequence[str], environment: dict[str, str]) -> Non
 
 @contextmanager
 def stopped(folder: Path, seconds: float = 0.0) -> Iterator[None]:
-    """End it; inside, it is gone and nobody can start it.
+    """Stop the process and keep it from being started during the block.
 
-    With `seconds` it has so many to end in good order. What is removed has none, as in
-    engines: etcd has written whatever it has confirmed, and the last members would wait
-    in vain for one that takes over.
+    `seconds` is the grace period before it is killed. Removal uses none, as with
+    Docker: etcd has already written everything it acknowledged, and the last members
+    would wait in vain for a new leader.
     """
     _terminate(folder, seconds)
     with member_lock(folder):
-        # Somebody may have started it once more before the lock was had.
+        # Another worker may have restarted it before the lock was acquired.
         _terminate(folder, seconds)
         yield
 
@@ -159,8 +158,7 @@ def _fork(
 
 @contextmanager
 def _kill_if_preempted(process: subprocess.Popen[bytes]) -> Iterator[None]:
-    """Stop the new process if this worker was frozen before the fork and another one
-    took over."""
+    """Kill the new process if another worker took over while this one was frozen."""
     try:
         yield
     except Unavailable:
@@ -170,7 +168,7 @@ def _kill_if_preempted(process: subprocess.Popen[bytes]) -> Iterator[None]:
 
 
 def _adopt(folder: Path) -> None:
-    """Record the PID of a member whose starter was killed before it could."""
+    """Record the PID if the worker that started the member was killed first."""
     record, status = read_json(folder / "pid.json"), get_status(folder)
     if record.get("pid") is None and status.process is not None:
         process = status.process
@@ -192,7 +190,7 @@ def _write_pid_file(
 def _record_exit(
     process: subprocess.Popen[bytes], folder: Path, started: float
 ) -> None:
-    """In a thread of the parent: a child that ended does not linger as a zombie."""
+    """Reap the child, so that it leaves no zombie, and record its exit code."""
     code = process.wait()
     exit_record = {
         "pid": process.pid,
@@ -200,14 +198,14 @@ def _record_exit(
         "code": _shell_exit_code(code),
         "at": _format_timestamp(time.time()),
     }
-    # The folder may be gone by now, together with the member.
+    # The member and its folder may have been removed by now.
     with suppress(OSError):
         write_json(folder / "exit.json", exit_record, durable=False)
     _CHILDREN.pop(process.pid, None)
 
 
 def _read_exit_record(folder: Path, record: dict[str, Any]) -> dict[str, Any]:
-    """How and when this very life ended, if its parent could tell."""
+    """Return this process's exit code and time, if its parent recorded them."""
     waiter = _CHILDREN.get(record["pid"])
     if waiter is not None:
         waiter.join(_WAITER_SECONDS)
@@ -217,7 +215,7 @@ def _read_exit_record(folder: Path, record: dict[str, Any]) -> dict[str, Any]:
 
 
 def _shell_exit_code(code: int) -> int:
-    """137 for a SIGKILL, as shells and Docker write it."""
+    """Convert a signal exit to the shell and Docker form: 137 for SIGKILL."""
     return _SIGNAL_EXIT_BASE - code if code < 0 else code
 
 
@@ -230,7 +228,7 @@ def _find_live_process(pid: int) -> psutil.Process | None:
 
 
 def _is_alive(process: psutil.Process) -> bool:
-    """A zombie does not: it only waits for its parent to look."""
+    """Return whether the process is running and is not a zombie."""
     try:
         return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
     except psutil.Error:
@@ -240,11 +238,12 @@ def _is_alive(process: psutil.Process) -> bool:
 def _is_member_process(
     process: psutil.Process, record: dict[str, Any], folder: Path
 ) -> bool:
-    """Whether the process of that pid is the member, not a stranger that got its pid.
+    """Return whether the process is the member, not another that reused its PID.
 
-    Its command line names its own data folder, so no other process has the same. The
-    start time decides where there is none to read: some systems hide it, and in the
-    first moment after a fork it is empty. Not always, for setting the clock moves it.
+    The command line is unique because it names the member's data folder. The start time
+    decides only if the command line is unreadable: some systems hide it, and it is
+    empty just after a fork. The start time is not used otherwise because setting the
+    clock shifts it.
     """
     try:
         argv = process.cmdline()
@@ -268,13 +267,13 @@ def _find_by_command_line(argv: list[str], folder: Path) -> psutil.Process | Non
 
 
 def _has_other_cwd(process: psutil.Process, folder: Path) -> bool:
-    """Whether it is the member of another folder, of which this one is a copy.
+    """Return whether the process belongs to the folder this one was copied from.
 
-    A member works in its own folder, and goes with it when that is renamed.
+    A member's working directory is its own folder, and follows a rename.
     """
     try:
         return not Path(process.cwd()).samefile(folder)
-    except (psutil.Error, OSError):  # not to be seen, or removed while it runs
+    except (psutil.Error, OSError):  # inaccessible, or removed while running
         return False
 
 
@@ -290,12 +289,12 @@ def _format_timestamp(seconds: float) -> str:
 
 
 def _signal_group(leader: psutil.Process, signal_number: signal.Signals) -> None:
-    """To all of its group, whose number is the pid of the process that leads it."""
+    """Signal the process group, whose ID is the PID of its leader."""
     try:
         os.killpg(leader.pid, signal_number)
     except ProcessLookupError:
         return
-    except PermissionError as error:  # macOS says so of a zombie too
+    except PermissionError as error:  # macOS also raises for zombies
         if _is_alive(leader):
             raise BackendError(
                 say("Process {pid} belongs to another user.", pid=leader.pid),

@@ -1,4 +1,4 @@
-"""Read and copy the data directory of a stopped member."""
+"""Access to the data directory of a stopped member."""
 
 import shutil
 from pathlib import Path

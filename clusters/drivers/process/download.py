@@ -1,9 +1,8 @@
-"""Read a file from a web server as it comes, with a clock for stalls and an end when
-asked.
+"""Streaming HTTP downloads with stall detection and cancellation.
 
-The answer is read in a thread of its own, for a wait for bytes cannot be interrupted.
-Who gives up leaves the thread: it hangs up at the next bytes, or when the silence has
-lasted as long as a stall.
+The response is read in a separate thread because waiting for data cannot be
+interrupted. A canceled download abandons the thread, which disconnects at the next
+chunk or after the stall timeout.
 """
 
 import queue
@@ -24,12 +23,12 @@ from clusters.drivers.base import StopCheck
 
 STALL_SECONDS = 30.0
 _CONNECT_SECONDS = 5.0
-# How often at least `stop` is asked.
+# Maximum interval between calls of `stop`.
 _STOP_SECONDS = 0.1
 # The reader waits longer than the stall limit, so that the stall is what is reported.
 _GRACE_SECONDS = 2.0
 _CHUNK_SIZE = 64 * 1024
-# So many pieces wait for a slow disk.
+# Chunks to buffer while the disk is slow.
 _QUEUE_SIZE = 64
 _NOT_FOUND = 404
 _MAX_QUOTE_LENGTH = 120
@@ -41,12 +40,12 @@ _RETRY_ADVICE = say(
 
 
 class RemoteFileNotFoundError(Exception):
-    """The server says that there is no such file."""
+    """The server reports that the file does not exist."""
 
 
 @dataclass(frozen=True, slots=True)
 class Chunk:
-    """Some bytes, and how many all of them are; 0 when the server does not say."""
+    """A chunk of a file; `total` is the file's size, or 0 if it is unknown."""
 
     content: bytes
     total: int
@@ -55,7 +54,7 @@ class Chunk:
 def stream_download(
     url: str, max_bytes: int, stop: StopCheck, stall_seconds: float = STALL_SECONDS
 ) -> Iterator[Chunk]:
-    """The file's content. Ends early, without error, when `stop()` is true."""
+    """Yield the file's chunks. End early, without an error, once `stop()` is true."""
     reader = _Reader(url, stall_seconds)
     reader.start()
     size = 0
@@ -70,7 +69,7 @@ def stream_download(
 
 
 class _Reader(threading.Thread):
-    """Asks for the file and hands on what comes: at last None, or what went wrong."""
+    """Thread that queues the file's chunks, then None or the error that occurred."""
 
     def __init__(self, url: str, stall_seconds: float) -> None:
         super().__init__(name="release-download", daemon=True)
@@ -99,7 +98,8 @@ class _Reader(threading.Thread):
             _check_status(response, self.url)
             length = response.headers.get("Content-Length", "")
             total = int(length) if length.isascii() and length.isdigit() else 0
-            # Not as requests reads it: that unpacks what some servers mark as packed.
+            # Read raw bytes: requests would decompress archives that a server marks as
+            # encoded.
             for content in response.raw.stream(_CHUNK_SIZE, decode_content=False):
                 self._enqueue(Chunk(content, total))
                 if self.abandoned.is_set():
@@ -132,8 +132,10 @@ def _iter_chunks(reader: _Reader, stop: StopCheck) -> Iterator[Chunk]:
 
 
 def _session(url: str) -> requests.Session:
-    """With the machine's proxies. What is asked for over TLS is answered over TLS, also
-    after a redirect."""
+    """Return a session that uses the system's proxies.
+
+    An HTTPS download cannot be redirected to plain HTTP.
+    """
     session = requests.Session()
     session.headers.update({"Accept-Encoding": "identity", "User-Agent": "etcdpanel"})
     if url.startswith("https:"):
@@ -150,7 +152,7 @@ def _check_status(response: requests.Response, url: str) -> None:
 
 
 def _translate_error(error: Exception, url: str) -> Exception:
-    """What the reader met, as an error that says it in a sentence."""
+    """Convert the reader's exception into an error with a user-facing message."""
     if isinstance(error, (BackendError, RemoteFileNotFoundError)):
         return error
     if isinstance(error, (urllib3.exceptions.ProtocolError, ConnectionResetError)):

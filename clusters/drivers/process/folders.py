@@ -1,7 +1,7 @@
 """The folders of a process host: `instances/NAME` and `volumes/NAME`.
 
-A folder is created atomically, with a JSON file that says whose it is. Names are
-checked, links are not followed, and nothing outside the root is ever removed.
+A folder is created atomically, with a JSON metadata file that records its owner. Names
+are validated, links are not followed, and nothing outside the root is ever removed.
 """
 
 import os
@@ -19,22 +19,22 @@ from clusters.core.text import say
 from clusters.disk import read_json, sync_folder, write_json
 from clusters.drivers import fence
 
-# What an engine takes for the name of a volume too; drafts begin with a dot.
+# Also valid as a Docker volume name. Staging folders begin with a dot.
 _NAME = re.compile(r"[a-zA-Z0-9][-a-zA-Z0-9_.]{0,99}")
 _PRIVATE_MODE = 0o700
-# Longer than clock corrections: a draft in progress must not look stale.
+# Longer than clock corrections, so that a staging folder in use never looks stale.
 _STALE_SECONDS = 2 * 24 * 3600
 
 
 class FolderStore:
-    """Those of one kind, each described by a JSON file of one name."""
+    """The folders of one kind, each described by a JSON metadata file."""
 
     def __init__(self, root: Path, metadata_file: str) -> None:
         self._root = root
         self._metadata_file = metadata_file
 
     def with_root(self, root: Path) -> "FolderStore":
-        """Those of the same kind at another place."""
+        """Return a store of the same kind under another root."""
         return FolderStore(root, self._metadata_file)
 
     def path(self, name: str) -> Path:
@@ -53,12 +53,12 @@ class FolderStore:
         return os.path.lexists(self.path(name))
 
     def is_directory(self, name: str) -> bool:
-        """Whether it is a folder of its own, not a link to somewhere else."""
+        """Return whether the name is a real directory and not a symbolic link."""
         path = self.path(name)
         return path.is_dir() and not path.is_symlink()
 
     def read_metadata(self, name: str) -> dict[str, Any]:
-        """What its file says; nothing when it is not one of the panel's folders."""
+        """Return a folder's metadata, or {} if the panel did not create it."""
         return (
             read_json(self.path(name) / self._metadata_file)
             if self.is_directory(name)
@@ -73,7 +73,7 @@ class FolderStore:
     def with_label(
         self, label: str, value: str
     ) -> Iterator[tuple[str, dict[str, Any]]]:
-        """Those on whose card the label has the value."""
+        """Yield the name and metadata of each folder whose label has this value."""
         for name, metadata in self.iter_metadata():
             if metadata.get("labels", {}).get(label) == value:
                 yield name, metadata
@@ -85,8 +85,10 @@ class FolderStore:
         *subfolders: str,
         fill: Callable[[Path], None] | None = None,
     ) -> None:
-        """Make a folder with its card and empty folders, in one visible act, once
-        `fill` has put into them what belongs there."""
+        """Atomically create a folder with its metadata file and subfolders.
+
+        `fill` writes the content before the folder becomes visible.
+        """
         target = self.path(name)
         self._root.mkdir(mode=_PRIVATE_MODE, parents=True, exist_ok=True)
         self._remove_stale_staging()
@@ -109,14 +111,14 @@ class FolderStore:
         sync_folder(self._root)
 
     def _remove_stale_staging(self) -> None:
-        """Drop what makers left that were killed on their way."""
+        """Delete staging folders left by killed workers."""
         for staging in self._root.glob(".new-*"):
             with suppress(OSError):
                 if time.time() - staging.stat().st_mtime > _STALE_SECONDS:
                     shutil.rmtree(staging, ignore_errors=True)
 
     def put(self, name: str, folder: str, files: Mapping[str, str]) -> None:
-        """Write files that the user of the panel alone may read, each one whole."""
+        """Atomically write each file, readable only by the panel's user."""
         target = self.path(name) / folder
         for file in files:
             if _NAME.fullmatch(file) is None:
@@ -130,7 +132,7 @@ class FolderStore:
             staging.replace(target / file)
 
     def remove(self, name: str) -> None:
-        """Take a folder away; done already is done. Ends what an earlier try began."""
+        """Remove a folder if it exists, and finish any interrupted removal."""
         path = self.path(name)
         if path.is_symlink():
             raise BackendError(
@@ -145,12 +147,13 @@ class FolderStore:
         fence.check()
         with suppress(FileNotFoundError):
             path.rename(self._trash_path(name))
-            # Whoever waited for its process may write down the exit code just now.
+            # The thread that waited for the process may be writing its exit code right
+            # now.
             self.finish_removal(name)
             shutil.rmtree(self._trash_path(name))
 
     def finish_removal(self, name: str) -> None:
-        """Drop what a remover left that was killed on its way; by name it is gone."""
+        """Delete the renamed folder that an interrupted removal left behind."""
         shutil.rmtree(self._trash_path(name), ignore_errors=True)
 
     def _trash_path(self, name: str) -> Path:

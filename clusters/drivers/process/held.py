@@ -1,5 +1,4 @@
-"""Check whether a folder on this machine has a member's data, and whether it is
-readable."""
+"""Inspection of a local volume: whether it holds member data and is readable."""
 
 import errno
 import os
@@ -15,7 +14,7 @@ from clusters.drivers.process.moved import DATA_FOLDER
 
 
 def inspect_volume(folder: Path, labels: Mapping[str, str]) -> ObservedVolume:
-    """A volume with its labels, and what is seen of the data in it."""
+    """Return a volume with its labels and the state of its data."""
     name = folder.name
     try:
         holds_data = _has_wal_files(folder / DATA_FOLDER / WAL_DIR)
@@ -33,7 +32,7 @@ def inspect_volume(folder: Path, labels: Mapping[str, str]) -> ObservedVolume:
 
 
 def _has_wal_files(folder: Path) -> bool:
-    """As etcd decides whether it begins anew."""
+    """Apply etcd's own test for whether a member has existing data."""
     try:
         return any(name.endswith(".wal") for name in os.listdir(folder))  # noqa: PTH208
     except (FileNotFoundError, NotADirectoryError):

@@ -1,8 +1,8 @@
-"""The lock of a member's folder, held by whoever starts or removes the member.
+"""The lock on a member's folder, held while starting or removing the member.
 
 etcd inherits the lock, so the kernel prevents a second start while the first process
-lives. A holder that keeps it for 5 s without a running member is frozen: the next
-worker replaces the lock, and the frozen one notices that when it continues.
+lives. A worker that holds it for 5 s without a running member counts as frozen: the
+next worker replaces the lock, and the frozen one detects that when it resumes.
 """
 
 import fcntl
@@ -28,7 +28,7 @@ _PROC_LOCKS = Path("/proc/locks")
 def member_lock(
     folder: Path, unless: Callable[[], bool] = lambda: False
 ) -> Iterator[int | None]:
-    """Hold the lock; yields None when `unless` makes it unnecessary."""
+    """Hold the lock; yield None if `unless` makes it unnecessary."""
     with _open_lock(folder) as lock:
         if wait_until(lambda: _try_lock(lock) or unless(), _TIMEOUT_SECONDS):
             check_lock_current(folder, lock)
@@ -42,13 +42,13 @@ def member_lock(
 
 
 def check_not_preempted(folder: Path, lock: int) -> None:
-    """Raise when another worker may have taken over this folder."""
+    """Raise if another worker may have taken over this folder."""
     fence.check()
     check_lock_current(folder, lock)
 
 
 def wait_until(condition: Callable[[], bool], seconds: float) -> bool:
-    """Check a condition every few milliseconds, for a limited time."""
+    """Poll a condition and return whether it became true in time."""
     pause, deadline = threading.Event(), time.monotonic() + seconds
     while not condition():
         if time.monotonic() >= deadline:
@@ -58,7 +58,7 @@ def wait_until(condition: Callable[[], bool], seconds: float) -> bool:
 
 
 def check_lock_current(folder: Path, lock: int) -> None:
-    """Raise when the folder was removed or recreated, or its lock replaced."""
+    """Raise if the folder was removed or recreated, or its lock replaced."""
     try:
         is_current = os.path.samestat(os.fstat(lock), (folder / _LOCK_FILE).stat())
     except FileNotFoundError:
@@ -83,7 +83,7 @@ def _has_visible_holder(lock: int) -> bool:
     inode = str(os.fstat(lock).st_ino)
     try:
         entries = _PROC_LOCKS.read_text().splitlines()
-    except OSError:  # no Linux
+    except OSError:  # not Linux
         return False
     return any(" FLOCK " in line and f":{inode} " in line for line in entries)
 
@@ -99,7 +99,7 @@ def _open_lock(folder: Path, name: str = _LOCK_FILE, flags: int = 0) -> Iterator
 
 @contextmanager
 def _replace_lock(folder: Path) -> Iterator[int]:
-    """Create a new lock that is held before anyone can see it."""
+    """Swap in a new lock file that is locked before it becomes visible."""
     temporary_name = f".lock-{secrets.token_hex(4)}"
     with _open_lock(folder, temporary_name, os.O_EXCL) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -108,7 +108,6 @@ def _replace_lock(folder: Path) -> Iterator[int]:
 
 
 def _try_lock(lock: int) -> bool:
-    """Try to take the lock."""
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

@@ -1,8 +1,8 @@
 """The log files of a member that runs as a process.
 
-From 3.5 on etcd writes its log to a file that it rotates itself, and only what comes
-before and after its logger (unknown flags, panics) to its output. 3.4 has no rotation:
-its log goes to the output, which is put aside at a start when it has grown.
+From 3.5 on, etcd logs to a file that it rotates itself; only messages outside its
+logger (unknown flags, panics) go to its output. 3.4 cannot rotate, so it logs to the
+output file, which the panel rotates at a start if it has grown too large.
 """
 
 import json
@@ -43,7 +43,7 @@ def rotate_output(folder: Path) -> None:
 
 
 def last_lines(folder: Path, count: int) -> tuple[str, ...]:
-    """The end of both files, the one that was written to last at the end."""
+    """Return the last lines of both logs, the most recently written one last."""
     files = [
         path for name in (ETCD_LOG, OUTPUT_LOG) if (path := folder / name).exists()
     ]
@@ -56,6 +56,6 @@ def _read_tail(path: Path) -> list[str]:
     with path.open("rb") as file:
         size = file.seek(0, os.SEEK_END)
         file.seek(max(size - _TAIL_BYTES, 0))
-        # A power cut leaves them where a line was; PostgreSQL keeps no text with one.
+        # A power failure can leave NUL bytes, which PostgreSQL rejects in text.
         written = file.read().replace(b"\0", b"")
         return written.decode(errors="replace").splitlines()

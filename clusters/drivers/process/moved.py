@@ -1,7 +1,7 @@
-"""A host's folder that was moved, renamed or copied after its members were made.
+"""Handling of a host folder that was moved or copied after members were created.
 
-A member's card keeps the flags that it was made with, and they name its folders whole:
-so they tell where the host's folder was, and each start names those of today.
+A member's metadata keeps its original flags, which contain absolute paths. They reveal
+the host folder's previous location, and each start rewrites them for the current one.
 """
 
 import re
@@ -22,25 +22,24 @@ _OWNER_LABEL = f"{LABEL}.installation"
 
 
 def detect_move(flags: Sequence[str], root: Path) -> tuple[str, str]:
-    """Where the host's folder was by a member's flags, and is; empty when it is there
-    still."""
+    """Return the host folder's old and current paths; both empty if unmoved."""
     found = (_DATA_DIR.fullmatch(flag) for flag in flags)
     old_root = next((match[1] for match in found if match), "")
     return (old_root, str(root)) if old_root and old_root != str(root) else ("", "")
 
 
 def relocate_flags(flags: Sequence[str], root: Path) -> tuple[str, ...]:
-    """The flags of a member, with its folders where they are."""
+    """Return a member's flags with paths rewritten for the current root."""
     return relocate_flag_paths(flags, *detect_move(flags, root))
 
 
 def check_original_stopped(instances: FolderStore, name: str, root: Path) -> None:
-    """Refuse to start a member of a copy while members of its original run.
+    """Refuse to start a copied member while members of the original are running.
 
-    It would join them under the same ID, with older data than it has promised them.
+    It would join them under the same ID, with older data than it has acknowledged.
     """
     old_root, _ = detect_move(control.last_command(instances.path(name)), root)
-    # Where this user may not look, members that run still hold the ports of these.
+    # If the original is inaccessible, its running members still hold the same ports.
     with suppress(PermissionError):
         if old_root and _is_original_running(Path(old_root), instances, name, root):
             raise BackendError(
@@ -59,11 +58,11 @@ def check_original_stopped(instances: FolderStore, name: str, root: Path) -> Non
 def _is_original_running(
     old_root: Path, instances: FolderStore, name: str, root: Path
 ) -> bool:
-    """Whether the original is there, and any of its members runs."""
+    """Return whether the original folder exists and has a running member."""
     if not old_root.is_dir() or old_root.samefile(root):
         return False
     original = instances.with_root(old_root / instances.path(name).parent.name)
-    # Another panel may have moved in there since: its members are no original.
+    # Another panel may be using that path by now; its members do not count.
     owner = instances.read_metadata(name).get("labels", {}).get(_OWNER_LABEL, "")
     member_paths = [
         original.path(other) for other, _ in original.with_label(_OWNER_LABEL, owner)

@@ -1,4 +1,4 @@
-"""How many files a member that is a process may have open; each connection is one."""
+"""The open file limit of a member process; each connection uses one file."""
 
 from contextlib import suppress
 
@@ -8,10 +8,10 @@ from clusters.core.container import OPEN_FILES
 
 
 def raise_open_file_limit(pid: int) -> None:
-    """Give it as many as the unit would that it may leave the panel with.
+    """Raise the soft limit to the value used in the exported systemd unit.
 
-    A newer etcd raises the soft limit of whoever starts it by itself; an older one is
-    left with it, which is often 1024. macOS lets nobody change it from outside.
+    Newer etcd raises its own soft limit; older etcd keeps the inherited one, often
+    1024. macOS does not allow changing it from another process.
     """
     if not hasattr(psutil.Process, "rlimit"):
         return

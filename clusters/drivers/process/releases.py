@@ -1,8 +1,7 @@
-"""The releases of etcd that the panel fetched: `releases/3.6.17/etcd` in its home.
+"""Cache of downloaded etcd releases: `releases/3.6.17/etcd` in the panel's home.
 
-All members of this machine share them. A release appears whole, by one rename, so it
-does not matter who else fetches it at the same time or was killed on the way. One that
-nobody has used for a day is removed.
+All members on this machine share them. A release is installed by one atomic rename, so
+concurrent or interrupted downloads are harmless. A release unused for a day is removed.
 """
 
 import hashlib
@@ -35,12 +34,12 @@ from clusters.drivers.process.unpacking import ArchiveError, unpack
 UNUSED_SECONDS = 24 * 3600
 _CHECKSUM_FILE = "SHA256SUMS"
 _MAX_CHECKSUM_FILE_BYTES = 1024**2
-# Archives have less than 40 MB.
+# Real archives are under 40 MB.
 _MAX_ARCHIVE_BYTES = 200 * 1024**2
-# How often at most `progress` is told.
+# Minimum interval between calls of `progress`.
 _TICK_SECONDS = 0.5
 _SYSTEMS = {"linux": ("linux", "tar.gz"), "darwin": ("darwin", "zip")}
-# As etcd's releases call them.
+# Architecture names as used in etcd's release archives.
 _ARCHITECTURES = {
     "x86_64": "amd64",
     "amd64": "amd64",
@@ -55,7 +54,7 @@ _CHECK_ADDRESS_ADVICE = say(
 
 
 class ReleaseCache:
-    """Those in one home, and where more are to be had; nowhere without an address."""
+    """The releases in one panel home; an empty `address` disables downloads."""
 
     def __init__(
         self, home: Path, address: str, stall_seconds: float = STALL_SECONDS
@@ -66,11 +65,14 @@ class ReleaseCache:
         self._stall_seconds = stall_seconds
 
     def folders(self) -> tuple[Path, ...]:
-        """Each with an etcd, as far as nobody damaged it."""
+        """Return the release folders; each holds an etcd unless it was damaged."""
         return tuple(self._folder / name for name in self._names())
 
     def downloadable_versions(self) -> tuple[str, ...]:
-        """The newest release of each line, newest first; none when it is turned off."""
+        """Return the latest release of each minor version, newest first.
+
+        Empty if downloads are disabled or this platform has no archives.
+        """
         if not self._address or archive_suffix() is None:
             return ()
         return tuple(
@@ -79,14 +81,14 @@ class ReleaseCache:
         )
 
     def mark_used(self, version: Version) -> None:
-        """Note that somebody wants it, so that it stays for another day."""
+        """Mark a release as used, so that it is kept for another day."""
         with suppress(OSError):
             os.utime(self._folder / str(version))
 
     def fetch(
         self, version: Version, progress: ProgressCallback, stop: StopCheck
     ) -> None:
-        """Have it here. Ends early, without error, when `stop()` is true."""
+        """Download and install a release. Return early once `stop()` is true."""
         if not self._address:
             raise _downloads_disabled_error(version)
         suffix = archive_suffix()
@@ -109,7 +111,7 @@ class ReleaseCache:
             self._install(staging, version)
 
     def remove_unused(self) -> None:
-        """Drop releases that no member has and nobody wanted for a day."""
+        """Delete releases that no member uses and nobody has requested for a day."""
         with suppress(OSError):
             self._remove_stale_staging()
             for name in self._names():
@@ -118,7 +120,7 @@ class ReleaseCache:
                     self._remove(folder)
 
     def _remove(self, folder: Path) -> None:
-        """Aside first: somebody may have wanted it a moment before."""
+        """Rename first and check again: the release may just have been requested."""
         temporary = self._temporary_path()
         folder.rename(temporary)
         if _is_stale(temporary) and not self._is_in_use(folder.name):
@@ -127,7 +129,7 @@ class ReleaseCache:
             temporary.rename(folder)
 
     def _is_in_use(self, name: str) -> bool:
-        """Whether a member of any host has it; one that cannot be read may have."""
+        """Return whether any member uses the release; unreadable metadata counts."""
         metadata_files = self._hosts.glob("*/instances/*/launch.json")
         return any(
             read_json(metadata_file).get("version", name) == name
@@ -147,7 +149,7 @@ class ReleaseCache:
     def _get_published_checksum(
         self, version: Version, name: str, stop: StopCheck
     ) -> str:
-        """What the archive must have; a release without it is for other machines."""
+        """Return the archive's checksum; if unlisted, this platform is unsupported."""
         url = self._url(version, _CHECKSUM_FILE)
         chunks = stream_download(
             url, _MAX_CHECKSUM_FILE_BYTES, stop, self._stall_seconds
@@ -173,7 +175,7 @@ class ReleaseCache:
         progress: ProgressCallback,
         stop: StopCheck,
     ) -> str:
-        """Write the archive; answers its sum."""
+        """Download the archive and return its SHA-256."""
         url = self._url(version, archive.name)
         chunks = stream_download(url, _MAX_ARCHIVE_BYTES, stop, self._stall_seconds)
         digest = hashlib.sha256()
@@ -201,7 +203,7 @@ class ReleaseCache:
             ) from error
 
     def _install(self, staging: Path, version: Version) -> None:
-        """Unless another worker was quicker; a damaged one makes room."""
+        """Move the release into place, keeping an existing one unless it is damaged."""
         target = self._folder / str(version)
         fence.check()
         try:
@@ -222,7 +224,7 @@ class ReleaseCache:
             shutil.rmtree(staging, ignore_errors=True)
 
     def _temporary_path(self) -> Path:
-        """A place that counts as no release, and that is cleared in time."""
+        """Return a path that is not listed as a release and is cleaned up later."""
         return self._folder / f".new-{secrets.token_hex(8)}"
 
     def _remove_stale_staging(self) -> None:
@@ -236,7 +238,7 @@ def _is_stale(folder: Path) -> bool:
 
 
 def archive_suffix() -> str | None:
-    """How the name of an archive for this machine ends; None when there are none."""
+    """Return the archive name suffix for this platform; None if unsupported."""
     system = _SYSTEMS.get(sys.platform)
     processor = _ARCHITECTURES.get(platform.machine().lower())
     return f"{system[0]}-{processor}.{system[1]}" if system and processor else None
@@ -245,7 +247,7 @@ def archive_suffix() -> str | None:
 def _with_progress(
     chunks: Iterable[Chunk], progress: ProgressCallback
 ) -> Iterator[bytes]:
-    """The same bytes, while `progress` is told how many there are."""
+    """Yield the chunks' bytes while reporting progress."""
     size, reported_at = 0, 0.0
     for chunk in chunks:
         yield chunk.content

@@ -1,5 +1,4 @@
-"""Snapshots on a process host: restored by etcd's own tool, and tried by a member that
-runs for a moment."""
+"""Snapshot restore with etcdutl, and verification by a temporary member process."""
 
 import os
 import shutil
@@ -44,12 +43,12 @@ _PROBE_SECONDS = 1.0
 
 
 def filter_with_etcdutl(binaries: Sequence[Binary]) -> list[Binary]:
-    """Those that have etcdutl in the same directory."""
+    """Return the binaries that have etcdutl in the same directory."""
     return [b for b in binaries if os.access(b.path.with_name(ETCDUTL_NAME), os.X_OK)]
 
 
 def find_etcdutl(binaries: Sequence[Binary]) -> Path:
-    """The newest one: it restores for members of each release."""
+    """Return the newest etcdutl, which can restore for members of any release."""
     found = next(
         (b.path.with_name(ETCDUTL_NAME) for b in filter_with_etcdutl(binaries)), None
     )
@@ -69,8 +68,7 @@ def run_restore(
     progress: ProgressCallback,
     stop: StopCheck,
 ) -> None:
-    """Fill an empty folder with the data of a member; nothing counts before this has
-    returned."""
+    """Restore a snapshot into an empty folder; it is valid only once this returns."""
     total = request.snapshot.stat().st_size
     command = [str(etcdutl), "snapshot", "restore", str(request.snapshot)]
     with tempfile.TemporaryFile() as output:
@@ -106,7 +104,7 @@ def _wait_for_exit(
 
 @contextmanager
 def _kill_on_exit(process: subprocess.Popen[bytes]) -> Iterator[None]:
-    """In the end, unless it has ended by itself."""
+    """Kill the process when the block ends, unless it has already exited."""
     try:
         yield
     finally:
@@ -138,9 +136,9 @@ def temporary_member(
     environment: dict[str, str],
     *flags: str,
 ) -> Iterator[str]:
-    """A member that runs for a moment on data made by `fill`; where it answers.
+    """Run a standalone member on data written by `fill`, and yield its endpoint.
 
-    `folder` is for one at a time. One that a killed worker has left is ended and
+    `folder` holds one member at a time. One left by a killed worker is stopped and
     removed first.
     """
     remove_temporary_member(folder)
@@ -171,7 +169,10 @@ def remove_temporary_member(folder: Path) -> None:
 
 
 def wait_until_ready(endpoint: str, folder: Path, stop: StopCheck) -> bool:
-    """etcd answers clients only after it has applied its WAL and elected a leader."""
+    """Return whether the member responds before it exits or the timeout passes.
+
+    etcd serves clients only after it has applied its WAL and elected a leader.
+    """
     deadline = time.monotonic() + START_SECONDS
     while not probe(endpoint, _PROBE_SECONDS).reachable:
         if stop():
@@ -185,10 +186,10 @@ def wait_until_ready(endpoint: str, folder: Path, stop: StopCheck) -> bool:
 def read_member_state(
     endpoint: str, login: EtcdLogin | None, revision: int = 0
 ) -> RestoredState:
-    """What it holds at a revision; without one, at its last."""
-    # Alarms are stored in the database, and would refuse the test write.
+    """Test a write and return the member's state at a revision (0: the latest)."""
+    # Alarms are stored in the database and would block the test write.
     members = EtcdMembership(endpoint, login)
-    with suppress(BackendError):  # the write reports what is wrong
+    with suppress(BackendError):  # the write reports any problem
         for member_id in members.alarmed():
             members.disarm(member_id)
     if not accepts_writes(endpoint, login):

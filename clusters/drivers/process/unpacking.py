@@ -1,7 +1,7 @@
-"""Take etcd's programs out of the archive of a release, and nothing else.
+"""Safe extraction of etcd's binaries from a release archive.
 
-An archive is not trusted: only plain files with the expected names are written, under
-names of the panel's own, and what it unpacks to has a limit.
+The archive is untrusted: only regular files with the expected names are extracted, to
+paths that the panel chooses, and the unpacked size is limited.
 """
 
 import gzip
@@ -25,18 +25,18 @@ _ARCHIVE_ERRORS = (
     zlib.error,
     EOFError,
     gzip.BadGzipFile,
-    NotImplementedError,  # a way of packing that zipfile does not know
-    RuntimeError,  # a password
-    FileExistsError,  # two files of one name, and only one can be meant
+    NotImplementedError,  # an unsupported compression method
+    RuntimeError,  # encrypted
+    FileExistsError,  # duplicate file names are ambiguous
 )
 
 
 class ArchiveError(Exception):
-    """It is no archive of a release."""
+    """The file is not a valid release archive."""
 
 
 def unpack(archive: Path, folder: str, target: Path) -> None:
-    """Write the programs that are in the folder `folder` of the archive."""
+    """Extract the binaries in the archive's `folder` to `target`."""
     expected = {f"{folder}/{program}": program for program in PROGRAMS}
     read = _iter_zip if archive.suffix == ".zip" else _iter_tar
     try:
@@ -49,7 +49,7 @@ def unpack(archive: Path, folder: str, target: Path) -> None:
 
 
 class _Readable(Protocol):
-    """What bytes come out of."""
+    """A readable byte stream."""
 
     def read(self, size: int = -1, /) -> bytes: ...
 
@@ -58,7 +58,7 @@ _Entries = Generator[tuple[str, _Readable], None, None]
 
 
 class _LimitedReader:
-    """A file that is read to a limit, whatever it says of its size."""
+    """A reader that enforces the size limit regardless of the declared size."""
 
     def __init__(self, file: _Readable) -> None:
         self._file = file
@@ -75,7 +75,7 @@ class _LimitedReader:
 def _iter_tar(archive: Path, expected: dict[str, str]) -> _Entries:
     with (
         gzip.open(archive) as decompressed,
-        # As a stream: what is passed over counts too.
+        # Stream mode, so that skipped entries also count toward the limit.
         tarfile.open(fileobj=_LimitedReader(decompressed), mode="r|") as files,  # type: ignore[call-overload]
     ):
         for entry in files:
@@ -92,7 +92,7 @@ def _iter_zip(archive: Path, expected: dict[str, str]) -> _Entries:
 
 
 def _is_regular_file(entry: zipfile.ZipInfo) -> bool:
-    """Only who packed on Unix says of which type a file is."""
+    """Accept a missing file type too; only archives made on Unix record one."""
     return stat.S_IFMT(entry.external_attr >> 16) in {0, stat.S_IFREG}
 
 

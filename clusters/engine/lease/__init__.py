@@ -1,5 +1,4 @@
-"""The lease of a worker on an operation: renewed while the worker lives; once lost,
-never regained."""
+"""A worker's lease on an operation: renewed by heartbeat, never regained if lost."""
 
 import logging
 import threading
@@ -17,11 +16,11 @@ log = logging.getLogger(__name__)
 
 
 class LeaseLostError(Exception):
-    """Somebody else may hold the operation now."""
+    """The lease is lost; another worker may hold the operation now."""
 
 
 class Lease:
-    """Of one claim of one operation; each renewal makes it last `duration` from then."""
+    """The lease of one claim. Each renewal makes it last `duration` from then."""
 
     def __init__(self, operation: Operation, duration: timedelta) -> None:
         self.operation = operation
@@ -29,16 +28,16 @@ class Lease:
         self._lost = threading.Event()
 
     def heartbeat(self) -> AbstractContextManager[None]:
-        """Renew it from a thread of its own while the work goes on."""
+        """Renew the lease from a background thread while the block runs."""
         return repeat_in_background(self.duration.total_seconds() / 4, self._beat)
 
     def check(self) -> None:
-        """Raise LeaseLostError unless it holds; safe from any thread."""
+        """Raise LeaseLostError unless the lease is held. Thread-safe."""
         if self._lost.is_set() or not self.operation.held().exists():
             self.lose()
 
     def lose(self) -> NoReturn:
-        """Somebody saw that it is gone: from now on no check passes."""
+        """Mark the lease as lost for good and raise LeaseLostError."""
         self._lost.set()
         raise LeaseLostError(str(self.operation.pk))
 

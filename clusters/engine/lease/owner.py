@@ -26,12 +26,12 @@ def _get_machine_id() -> str:
 
 
 def current_owner() -> str:
-    """The name of this process as an owner."""
+    """Return the owner ID of this process."""
     return _build_owner_id(os.getpid())
 
 
 def is_dead(owner: str) -> bool:
-    """Whether an owner is certainly gone; False for owners on other machines."""
+    """Return whether an owner is certainly dead; False on other machines."""
     parts = owner.split("|")
     if len(parts) != 4 or parts[0] != _get_machine_id():  # noqa: PLR2004 (as in _name)
         return False
@@ -42,7 +42,7 @@ def is_dead(owner: str) -> bool:
 
 
 def is_alive(owner: str) -> bool:
-    """Whether an owner certainly lives; False for owners on other machines."""
+    """Return whether an owner is certainly alive; False on other machines."""
     return owner.startswith(f"{_get_machine_id()}|") and not is_dead(owner)
 
 
@@ -54,7 +54,7 @@ def _build_owner_id(pid: int) -> str:
 
 
 def _get_start_time(pid: int) -> str:
-    """In clock ticks after the boot, as proc(5) has it; elsewhere in seconds."""
+    """Return the start time: clock ticks since boot (proc(5)), else seconds."""
     if not _BOOT_ID.exists():
         return f"{psutil.Process(pid).create_time():.2f}"
     fields = (_PROC / str(pid) / "stat").read_text().rpartition(")")[2].split()

@@ -19,7 +19,7 @@ _INT4 = 2**31
 
 
 class LivenessLock:
-    """Held for as long as a claim is worked on."""
+    """An advisory lock that is held while a worker runs a claimed operation."""
 
     def __init__(self) -> None:
         self._connection: BaseDatabaseWrapper | None = None
@@ -47,7 +47,7 @@ class LivenessLock:
 
 
 def is_lock_released(operation_id: uuid.UUID, fence: int) -> bool:
-    """Whether nobody holds the lock of a claim any more."""
+    """Return whether the advisory lock of a claim is no longer held."""
     if connection.vendor != "postgresql":
         return False
     key = _key(operation_id, fence)
@@ -61,7 +61,7 @@ def is_lock_released(operation_id: uuid.UUID, fence: int) -> bool:
 
 
 def database_restarted_since_renewal(operation: Operation) -> bool:
-    """Whether the database server restarted after a lease was last renewed.
+    """Return whether the database restarted after the last lease renewal.
 
     The restart dropped all locks, so a missing lock says nothing about the owner.
     """

@@ -1,5 +1,7 @@
-"""Release what dead workers held; a worker that may be alive keeps its lease until it
-expires."""
+"""Release the operations of dead workers.
+
+A worker that may be alive keeps its lease until it expires.
+"""
 
 import logging
 
@@ -15,9 +17,9 @@ log = logging.getLogger(__name__)
 
 
 def release_abandoned_operations() -> bool:
-    """Free each operation whose owner has gone, of this machine or another.
+    """Release each operation whose owner is gone, on any machine.
 
-    Answers whether any operation is active: the one query of an idle panel.
+    Returns whether any operation is active, so an idle panel needs only this query.
     """
     active = list(Operation.objects.filter(state__in=ACTIVE_STATES))
     for operation in active:

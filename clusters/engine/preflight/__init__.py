@@ -1,6 +1,6 @@
-"""Look at a host before the first change: one finding for each thing that matters.
+"""Preflight checks of a host, run before the first change.
 
-The same findings fill the lines of a Check and decide the first steps of a create.
+The same findings fill a Check's lines and decide the first steps of a create.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,7 +25,7 @@ from clusters.engine.preflight.versions import check_version
 
 
 def check_host(spec: ClusterSpec, host: str, backends: Backends) -> Iterator[Finding]:
-    """Everything about one host, in the order in which it matters."""
+    """Yield all findings for one host, most important first."""
     driver = backends.drivers[host]
     if host == spec.hosts[0]:
         yield from check_version(spec)
@@ -45,7 +45,7 @@ def check_host(spec: ClusterSpec, host: str, backends: Backends) -> Iterator[Fin
 def check_member_requirements(
     spec: ClusterSpec, host: str, backends: Backends, members: Sequence[MemberSpec]
 ) -> Iterator[Finding]:
-    """Whether a host has what some members of a cluster need to run there."""
+    """Check the ports, image or binary, and disk space that members need."""
     try:
         yield from _check_resources(
             spec, inspect_host(spec, host, backends), backends, members
@@ -57,7 +57,7 @@ def check_member_requirements(
 def check_new_members(
     spec: ClusterSpec, host: str, backends: Backends, members: Sequence[MemberSpec]
 ) -> Iterator[Finding]:
-    """The same for members that join a cluster, whose names may be taken there."""
+    """Check the requirements of joining members, and that their names are free."""
     driver = backends.drivers[host]
     try:
         observed_host = inspect_host(spec, host, backends)
@@ -247,7 +247,7 @@ def _check_network_names(
                 say("Choose other member names, or another network."),
             )
         for alias in member.aliases:
-            # Several members may have one name in common; no stranger has it.
+            # Members may share an alias, but not with a foreign container.
             if taken.get(alias, "") not in {"", *own_instances}:
                 yield _alias_conflict(
                     host,

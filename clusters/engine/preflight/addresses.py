@@ -1,4 +1,4 @@
-"""Whether the addresses that a zone names can be had on the members' network."""
+"""Check that a DNS zone's addresses are available on the members' network."""
 
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
@@ -11,7 +11,7 @@ from clusters.engine.job import Backends
 
 
 def check_addresses(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
-    """The subnet of a network of the cluster's own, or the place in an existing one."""
+    """Check a new network's subnet, or the addresses in an existing network."""
     for host in spec.hosts if spec.capabilities.networks else ():
         driver = networks_of(backends.drivers[host])
         if spec.network:

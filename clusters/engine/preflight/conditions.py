@@ -19,8 +19,10 @@ MAX_CLOCK_SKEW_SECONDS = 2.0
 def check_leftover_volumes(
     spec: ClusterSpec, observed_host: ObservedHost, installation: str
 ) -> Iterator[Finding]:
-    """A volume of an earlier cluster of this name: a member would start on its data,
-    with its old identity."""
+    """Find volumes left by an earlier cluster of this name.
+
+    A member would start on that data, with its old identity.
+    """
     for member in spec.on(observed_host.name):
         volume = observed_host.volumes.get(spec.volume(member))
         if volume is None or spec.instance(member) in observed_host.instances:
@@ -34,10 +36,10 @@ def check_leftover_volumes(
 def check_leftover_instances(
     spec: ClusterSpec, observed_host: ObservedHost, installation: str
 ) -> Iterator[Finding]:
-    """Members of an earlier cluster of this name that the database does not know,
-    because it was replaced by an older copy.
+    """Find members of an earlier cluster of this name that the database lacks.
 
-    A create would take them over, and remove them with their data if it fails.
+    This happens when the database was replaced by an older copy. A create would take
+    them over, and remove them with their data if it fails.
     """
     for observed in observed_host.instances.values():
         if observed.belongs_to(
@@ -62,7 +64,7 @@ def check_leftover_instances(
 
 
 def _belongs_to_current_cluster(spec: ClusterSpec, observed: ObservedObject) -> bool:
-    """Whether an operation on the cluster that now has the name made it."""
+    """Return whether an operation of the current cluster created the object."""
     known = Operation.objects.filter(cluster__name=spec.name)
     made_by = observed.labels.get(f"{LABEL}.operation", "")
     return made_by in {str(pk) for pk in known.values_list("pk", flat=True)}
@@ -102,7 +104,7 @@ def _leftover_volume_finding(
 
 
 def check_clock(host: str, backends: Backends) -> Iterator[Finding]:
-    """How far the clock of a host is from the panel's, as it was last seen."""
+    """Check the last observed skew between a host's clock and the panel's."""
     facts = backends.facts.get(host)
     if facts is None or facts.clock_ahead is None:
         return
@@ -149,7 +151,7 @@ def _format_clock_skew(host: str, ahead: float) -> Text:
 
 
 def check_disk_space(host: str, backends: Backends, members: int) -> Iterator[Finding]:
-    """Whether there is room for so many members."""
+    """Check that a host has enough disk space for this many members."""
     facts = backends.facts.get(host)
     if facts is None or facts.disk_free is None:
         return

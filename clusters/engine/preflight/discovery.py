@@ -1,6 +1,6 @@
-"""Look at the place where members will meet, before the first change.
+"""Preflight checks of the discovery store, service or DNS zone.
 
-The same findings fill the lines of a Check and decide the first steps of a create.
+The same findings fill a Check's lines and decide the first steps of a create.
 """
 
 from collections.abc import Iterator
@@ -26,7 +26,7 @@ NEW_TOKEN = say("A token works for only one cluster, once. Use a new one.")
 
 
 def check_discovery(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
-    """Everything about how the members meet, in the order in which it matters."""
+    """Yield all findings about member discovery, most important first."""
     if spec.bootstrap == BootstrapMode.STATIC:
         return
     try:
@@ -88,7 +88,7 @@ def _check_clock(spec: ClusterSpec, store: ObservedStore) -> Iterator[Finding]:
 
 
 def _check_store_name(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
-    """Whether members know the name they are to dial, on the network they are on."""
+    """Check that members can resolve the store's name on their network."""
     discovery_config = spec.ticket
     url = parse_url(
         discovery_config.url
@@ -98,7 +98,7 @@ def _check_store_name(spec: ClusterSpec, backends: Backends) -> Iterator[Finding
     if url is None or not spec.capabilities.networks or discovery_config.attach_on:
         return
     if "." in url.host:
-        return  # a number, or a name that the engine's own name servers know
+        return  # an IP address, or a name that Docker's DNS resolves
     for host in spec.hosts:
         driver = networks_of(backends.drivers[host])
         names = driver.names_on_network(spec.network) if spec.network else {}
@@ -151,7 +151,10 @@ def _check_token(
 
 
 def _check_unknown_token(spec: ClusterSpec) -> Iterator[Finding]:
-    """A store's token can be written now; a service's has expired, or never was."""
+    """Pass for a store, where the token can be written now; block for a service.
+
+    A token that the public service does not know has expired or never existed.
+    """
     if spec.bootstrap == BootstrapMode.DISCOVERY_PUBLIC:
         text = say(
             "{place} does not know this token.", place=get_discovery_target(spec)
@@ -178,7 +181,7 @@ def _check_dns_image(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]
 
 
 def _check_zone(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
-    """Ask the very name servers that the members will ask, record by record."""
+    """Query each record on the same name servers that the members will use."""
     zone = build_zone(spec)
     servers = backends.discovery_context.name_servers(spec.ticket.name_servers)
     found = zone_findings(zone, servers.inspect(zone))

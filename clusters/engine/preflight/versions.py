@@ -1,4 +1,4 @@
-"""Whether a release can do what a definition asks of it, as lines of a check."""
+"""Check that an etcd version supports what a cluster definition needs."""
 
 from collections.abc import Iterator
 
@@ -15,7 +15,7 @@ from clusters.core.text import say
 
 
 def check_version(spec: ClusterSpec) -> Iterator[Finding]:
-    """The rules of the mode, of proxies and of stores, then what is known of it."""
+    """Check mode, proxy and store support, then list the version's advisories."""
     version = Version.parse(spec.version)
     if version is None:
         return
@@ -35,7 +35,7 @@ def check_version(spec: ClusterSpec) -> Iterator[Finding]:
         )
         yield Finding(code="version_fits", level=FindingLevel.PASS, text=text)
     for advisory in get_advisories(version):
-        # Whoever asked has accepted what must be; here it is only said again.
+        # The user has already accepted these where required; repeat them as notes.
         yield Finding(code=advisory.code, level=FindingLevel.NOTE, text=advisory.text)
     if known := newest_known(version):
         text = say(

@@ -1,1 +1,1 @@
-"""How each kind of step is done; one module a noun."""
+"""Step handlers, grouped by the object that they act on."""

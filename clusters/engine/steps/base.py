@@ -1,4 +1,4 @@
-"""What every kind of step can do."""
+"""The base class of step handlers, and outcomes that they share."""
 
 from collections.abc import Collection, Sequence
 from typing import Any
@@ -12,10 +12,11 @@ from clusters.engine.job import Job
 
 
 class StepHandler:
-    """One kind of step.
+    """The implementation of one kind of step.
 
-    `observe` reads the world; `evaluate` says what that means (None: the call is needed);
-    `apply` is the one call, by what was just seen; `verify` judges what is seen after it.
+    `observe` reads the current state. `evaluate` turns it into an outcome, or None if a
+    change is needed. `apply` makes the one mutating call. `verify` evaluates the state
+    that is observed after that call.
     """
 
     def observe(self, job: Job) -> Any:
@@ -25,14 +26,14 @@ class StepHandler:
         return None
 
     def apply(self, job: Job, observed: Any) -> None:
-        """Make the one call; nothing for steps that only look."""
+        """Make the one mutating call. Read-only steps do nothing here."""
 
     def verify(self, job: Job, observed: Any) -> Outcome | None:
         return self.evaluate(job, observed)
 
 
 def name_conflict_failure(kind: Text, observed: ObservedObject) -> Failed:
-    """The failure for a name that belongs to something else, which is never changed."""
+    """Return the failure for a name held by a foreign object, which is left alone."""
     owner = observed.labels.get(f"{LABEL}.cluster")
     owner_text = (
         say("the cluster {name} of another panel", name=owner)
@@ -63,8 +64,7 @@ VOLUME = say("volume")
 def evaluate_findings(
     findings: Sequence[Finding], accepted: Collection[str]
 ) -> Outcome:
-    """The outcome of findings: blocks stop the step, and so do warnings that were not
-    accepted."""
+    """Fail on blocking findings and on warnings that were not accepted."""
     blocking = [finding for finding in findings if _is_blocking(finding, accepted)]
     if not blocking:
         count = sum(f.level == FindingLevel.PASS for f in findings)

@@ -1,4 +1,4 @@
-"""The look at a cluster and at the hosts of its new members before anything changes."""
+"""Steps that check a cluster before a change and commit its new options."""
 
 from collections.abc import Iterator, Mapping
 
@@ -20,14 +20,14 @@ from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 
 class CommitOptions(StepHandler):
-    """The definition follows the members, which all have the options by now."""
+    """Store the new options in the definition once all members use them."""
 
     def evaluate(self, job: Job, observed: None) -> Outcome | None:
         return Done(message=say("all members use these settings"))
 
 
 class CheckChange(StepHandler):
-    """The cluster has a quorum, and nothing is in the way of new members."""
+    """Check that the cluster has a quorum and that new members can join."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
@@ -72,7 +72,7 @@ def _findings(job: Job) -> Iterator[Finding]:
 def _check_version_change(
     spec: ClusterSpec, reports: Mapping[str, MemberReport]
 ) -> Iterator[Finding]:
-    """All members change to another release together, with data that is sound."""
+    """Check that all members serve, no alarm is active, and the version is allowed."""
     down = [name for name, report in reports.items() if not report.serves]
     if down:
         names = ", ".join(down)

@@ -1,4 +1,4 @@
-"""Ask all members what they hold at one revision."""
+"""Compare the key-value hashes of all members at one revision."""
 
 import threading
 from collections.abc import Collection, Mapping
@@ -10,7 +10,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.engine.job import Backends
 from clusters.etcd.snapshots import KeyspaceHash
 
-# A member that follows may be a moment behind; so may its compaction.
+# A follower, or its compaction, may lag briefly.
 _MAX_ATTEMPTS = 10
 _PAUSE_SECONDS = 0.2
 
@@ -18,10 +18,10 @@ _PAUSE_SECONDS = 0.2
 def fetch_hashes(
     spec: ClusterSpec, backends: Backends, names: Collection[str], revision: int
 ) -> Mapping[str, KeyspaceHash]:
-    """What each of the members holds; whoever does not tell is left out.
+    """Return each member's hash, omitting members that do not respond.
 
-    They are asked again until one compaction holds for all: another one gives another
-    hash of the same data.
+    Retries until all report the same compaction revision, because a different one gives
+    a different hash for the same data.
     """
     by_member: dict[str, KeyspaceHash] = {}
     for attempt in range(_MAX_ATTEMPTS):
@@ -42,7 +42,7 @@ def fetch_hashes(
 def compare_hashes(
     members: Collection[MemberSpec], by_member: Mapping[str, KeyspaceHash], source: str
 ) -> dict[str, str]:
-    """Who holds the same as the source (core.snapshots.Copy)."""
+    """Return for each member a `Copy` value: whether it matches the source."""
     source_hash = by_member[source]
     states = {}
     for member in members:

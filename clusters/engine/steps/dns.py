@@ -1,4 +1,4 @@
-"""Steps about the name server that the panel runs for one cluster."""
+"""Steps for the name server that the panel runs for one cluster."""
 
 from clusters.core.dns import build_zone
 from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_file
@@ -21,14 +21,14 @@ _SERIAL = 1
 
 
 class DnsHandler(StepHandler):
-    """A step about the container of the name server."""
+    """Base class of steps on the name server's container."""
 
     def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
 
 
 class CreateDns(DnsHandler):
-    """Made, with the zone of this cluster."""
+    """Create the name server's container with this cluster's zone."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None:
@@ -42,7 +42,7 @@ class CreateDns(DnsHandler):
 
 
 class StartDns(DnsHandler):
-    """Running, with its files in it."""
+    """Copy the configuration into the name server and start it."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None:
@@ -73,7 +73,7 @@ class StartDns(DnsHandler):
 
 
 class AwaitDns(StepHandler):
-    """Every record is answered as planned, before the first member asks."""
+    """Wait until every record resolves as planned, before any member starts."""
 
     def observe(self, job: Job) -> tuple[Finding, ...] | None:
         address = services_of(job.driver).published_udp(job.step.target, DNS_PORT)
@@ -105,7 +105,7 @@ class AwaitDns(StepHandler):
 
 
 class RemoveDns(DnsHandler):
-    """Gone; it keeps no data."""
+    """Remove the name server, which holds no data."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None:
@@ -125,7 +125,7 @@ class RemoveDns(DnsHandler):
 
 
 def build_dns_service(job: Job) -> ServiceSpec:
-    """Everything that makes the name server what it is."""
+    """Return the container settings of the name server."""
     spec = job.spec
     image = job.images.get(DNS_PIN, job.backends.discovery_context.dns_image)
     digest = spec_hash({"image": image, "files": build_dns_files(job)})

@@ -1,4 +1,4 @@
-"""Wait until a cluster has formed, according to every member."""
+"""Probe members, wait for them to serve, and explain timeouts."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -38,14 +38,14 @@ WAITS_FOR_QUORUM = (StepKind.AWAIT_HEALTH, StepKind.AWAIT_MEMBER)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ProbeResults:
-    """What the members said, and those that have ended."""
+    """The members' reports, and the instances that have exited."""
 
     reports: Mapping[str, MemberReport]
     ended: tuple[ObservedInstance, ...]
 
 
 class AwaitHealth(StepHandler):
-    """Every member answers a linearizable read and lists exactly the planned ones."""
+    """Wait until all members serve linearizable reads and list the planned members."""
 
     def observe(self, job: Job) -> ProbeResults:
         reports = probe_members(job.spec, job.backends)
@@ -73,7 +73,9 @@ class AwaitHealth(StepHandler):
 
 
 def _should_restart(job: Job, ended: ObservedInstance) -> bool:
-    """A restored member is started once more if a signal or a reboot stopped it."""
+    """Return whether to restart, once, a restored member that a signal or reboot
+    stopped.
+    """
     was_stopped = ended.exit_code not in _ETCD_ERRORS
     return (
         job.formed and job.owns(ended) and was_stopped and ended.name not in job.scratch
@@ -81,11 +83,11 @@ def _should_restart(job: Job, ended: ObservedInstance) -> bool:
 
 
 class AwaitMember(StepHandler):
-    """One member that came back answers a linearizable read again."""
+    """Wait until one restarted member serves a linearizable read."""
 
     def observe(self, job: Job) -> ProbeResults:
         report = job.etcd.probe(job.member.name, PROBE_TIMEOUT)
-        # While a stranger has its port, it is the member itself that has ended.
+        # A foreign process on its port may hide that the member has exited.
         is_present = report.reachable and not report.serves
         is_present = is_present or is_member_serving(job.spec, job.member, report)
         observed = None if is_present else _instance(job, job.member)
@@ -95,7 +97,7 @@ class AwaitMember(StepHandler):
     def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
         if observed.ended:
             problem = exit_failure(job, job.instance, observed.ended[0])
-            # An engine starts it again, which may help unless it is this.
+            # Docker restarts it, which may help unless the cause is permanent.
             if (
                 observed.ended[0].state == RunState.EXITED
                 or problem.code in PERMANENT_CAUSES
@@ -112,7 +114,7 @@ class AwaitMember(StepHandler):
 
 
 def _wrong_version_failure(job: Job, found: str) -> Failed:
-    """Once all members had it, no way might lead back."""
+    """Fail early: once all members ran this version, a rollback might be impossible."""
     return Failed(
         code="image_version_differs",
         why=say(
@@ -129,7 +131,7 @@ def _wrong_version_failure(job: Job, found: str) -> Failed:
 def probe_with_retry(
     job: Job, is_usable: Callable[[MemberReport], bool]
 ) -> dict[str, MemberReport]:
-    """For a step that fails without a usable member: ask again, with more time.
+    """Probe the members, and again with a longer deadline if none is usable.
 
     An election or a busy disk outlasts the short deadline.
     """
@@ -144,8 +146,7 @@ def _instance(job: Job, member: MemberSpec) -> ObservedInstance | None:
 
 
 def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
-    """The failure of a step that ran out of time, explained by the logs of silent
-    members."""
+    """Explain a step's timeout from the logs of unresponsive members."""
     if job.step.kind == StepKind.AWAIT_REGISTRATION:
         return _registration_timeout_failure(job, outcome, seconds)
     if job.step.kind == StepKind.AWAIT_MEMBER:
@@ -170,7 +171,7 @@ def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
 
 
 def _member_timeout_failure(job: Job, seconds: int) -> Failed:
-    """One member that a repair started; the others may do without it."""
+    """Explain why one restarted member is not serving; the rest may be fine."""
     lines: tuple[str, ...] = ()
     with suppress(BackendError):
         lines = job.driver.log_tail(job.instance, LINES_TO_READ)
@@ -191,7 +192,7 @@ def _member_timeout_failure(job: Job, seconds: int) -> Failed:
 
 
 def _with_quorum_status(job: Job, problem: Failed) -> Failed:
-    """The same, and whether the cluster works without the member."""
+    """Append to a failure whether the cluster has a quorum without the member."""
     reports = probe_members(job.spec, job.backends)
     serving = sum(report.serves for report in reports.values())
     needed = quorum(job.spec.size)
@@ -209,10 +210,13 @@ def _with_quorum_status(job: Job, problem: Failed) -> Failed:
 
 
 def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
-    """Members wait without a time limit, and log nothing when their store is gone."""
+    """Explain a discovery timeout.
+
+    Members wait indefinitely, and log nothing when their store is gone.
+    """
     found, lines = _diagnose_logs(job)
     if found and found.code == "discovery_waiting":
-        found = None  # which `outcome` says better, from the registry itself
+        found = None  # `outcome` has the registry's own details
     reason = say("After {seconds} s: {why}", seconds=seconds, why=outcome.why)
     return Failed(
         code="discovery_timeout",
@@ -228,7 +232,7 @@ def _registration_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Fa
 
 
 def _diagnose_logs(job: Job) -> tuple[Explanation | None, tuple[str, ...]]:
-    """What the silent members' logs say, and their last lines."""
+    """Return a diagnosis and the last log lines of members that do not serve."""
     logs = list(_read_unresponsive_logs(job))
     found = explain_logs(logs)
     return found, tuple(line for log in logs for line in select_evidence(log, found))
@@ -240,5 +244,5 @@ def _read_unresponsive_logs(job: Job) -> Iterator[tuple[str, ...]]:
         if reports[member.name].serves:
             continue
         driver = job.backends.drivers[member.host]
-        with suppress(BackendError):  # an engine that is away has no words for it
+        with suppress(BackendError):  # an unreachable engine gives no logs
             yield driver.log_tail(job.spec.instance(member), LINES_TO_READ)

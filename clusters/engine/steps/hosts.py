@@ -1,4 +1,4 @@
-"""Steps about a host as a whole, and about the definition."""
+"""Steps that check a host or delete the cluster definition."""
 
 from clusters.core.findings import Finding
 from clusters.core.outcome import Done, Outcome
@@ -9,7 +9,7 @@ from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 
 class CheckHost(StepHandler):
-    """Nothing may be in the way before the first change."""
+    """Run a host's preflight checks before the first change."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(check_host(job.spec, job.step.host, job.backends))
@@ -19,7 +19,7 @@ class CheckHost(StepHandler):
 
 
 class ForgetCluster(StepHandler):
-    """The definition and its ports; the journal removes them with the record."""
+    """Delete the definition and its ports; the journal does so with the result."""
 
     def evaluate(self, job: Job, observed: object) -> Outcome | None:
         return Done(message=say("the configuration was deleted and its ports released"))

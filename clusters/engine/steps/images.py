@@ -1,4 +1,4 @@
-"""The image that all members of a host run."""
+"""The step that pulls the image for a host's members."""
 
 from clusters.core.images import full_reference
 from clusters.core.observed import ObservedImage
@@ -10,7 +10,7 @@ from clusters.engine.steps.base import StepHandler
 
 
 def get_image_reference(job: Job) -> str:
-    """What is pulled on the host of this step."""
+    """Return the image or etcd version to pull on this step's host."""
     if not job.spec.capabilities.images:
         return job.spec.version
     if job.step.target == DNS_IMAGE:

@@ -9,7 +9,7 @@ from clusters.engine.steps.membership import MembershipState, fetch_membership
 
 
 class MoveLeader(StepHandler):
-    """A member leads that somebody has chosen."""
+    """Make the chosen member the leader."""
 
     def observe(self, job: Job) -> MembershipState:
         return fetch_membership(job)
@@ -31,12 +31,12 @@ class MoveLeader(StepHandler):
 
 
 class HandOverLeadership(StepHandler):
-    """A member that goes does not lead: writes pause less than for an election."""
+    """Move leadership off a departing member; an election pauses writes longer."""
 
     def observe(self, job: Job) -> MembershipState | None:
         try:
             return fetch_membership(job)
-        except Unavailable:  # without a quorum nobody leads
+        except Unavailable:  # no quorum means no leader
             return None
 
     def evaluate(self, job: Job, observed: MembershipState | None) -> Outcome | None:
@@ -54,7 +54,7 @@ class HandOverLeadership(StepHandler):
 
 
 def _choose_successor(job: Job, observed: MembershipState) -> int | None:
-    """A voter that serves, and rather one that stays."""
+    """Return the ID of a serving voter, preferring one that stays."""
     others = {
         name: member_id
         for name, member_id in observed.by_name.items()

@@ -1,4 +1,4 @@
-"""What keeps the panel out of a cluster that wants a login."""
+"""Errors for a cluster that requires authentication and denies the panel."""
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import NO_LEADER, MemberReport
@@ -12,7 +12,7 @@ NO_QUORUM, UNANSWERED = "login_without_quorum", "login_unanswered"
 
 
 def get_auth_error(spec: ClusterSpec, report: MemberReport) -> BackendError | None:
-    """Why a member does not let the panel in; None when it does, or wants no login."""
+    """Return why a member denies the panel access, or None if it does not."""
     if not report.wants_login or report.is_authenticated:
         return None
     try:

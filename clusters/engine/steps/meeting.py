@@ -1,4 +1,4 @@
-"""Steps by which members meet: tokens, and the store on the members' network."""
+"""Discovery steps: prepare tokens, await registration, connect the store."""
 
 from dataclasses import replace
 
@@ -21,7 +21,7 @@ POLL_SECONDS = 0.05
 
 
 class CheckDiscovery(StepHandler):
-    """Nothing may be wrong with the place where members meet."""
+    """Run the preflight checks of the discovery store, service or zone."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(check_discovery(job.spec, job.backends))
@@ -31,7 +31,7 @@ class CheckDiscovery(StepHandler):
 
 
 class PrepareToken(StepHandler):
-    """A token that nobody has used, with the size of the cluster."""
+    """Prepare an unused discovery token with the cluster's size."""
 
     def observe(self, job: Job) -> ObservedToken | None:
         key = get_registry_key(job.spec.bootstrap, _get_discovery_config(job))
@@ -73,10 +73,10 @@ class PrepareToken(StepHandler):
 
 
 class AwaitRegistration(StepHandler):
-    """Every member has registered, by the word of the registry.
+    """Wait until the registry lists every member.
 
-    A registry that dies when all have registered has done what it was for: whether the
-    cluster has formed is then the members' word alone.
+    If the registry fails after all have registered, it has done its job: the members'
+    reports alone then decide whether the cluster has formed.
     """
 
     def observe(self, job: Job) -> ObservedToken | Unavailable | None:
@@ -121,7 +121,7 @@ class AwaitRegistration(StepHandler):
 
 
 class AttachStore(StepHandler):
-    """The store's container is on the members' network as long as they need it."""
+    """Connect the store's container to the members' network for the bootstrap."""
 
     def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
@@ -146,7 +146,7 @@ class AttachStore(StepHandler):
 
 
 class DetachStore(StepHandler):
-    """The store's container leaves the members' network again."""
+    """Disconnect the store's container from the members' network."""
 
     def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.step.target)
@@ -165,7 +165,7 @@ class DetachStore(StepHandler):
 
 
 def validate_token(job: Job, observed: ObservedToken) -> Failed | None:
-    """Why a token cannot be this cluster's."""
+    """Return a failure if the token is already used or has the wrong size."""
     size = job.spec.size
     if observed.registrations:
         names = ", ".join(r.name for r in observed.registrations)
@@ -191,7 +191,7 @@ def _is_own_store(job: Job, observed: ObservedInstance) -> bool:
 
 
 def _get_discovery_config(job: Job) -> DiscoveryConfig:
-    """The ticket, with the URL that the service gave a moment ago."""
+    """Return the discovery config, with the URL that the service just issued."""
     given = job.scratch.get("url", "")
     return replace(job.spec.ticket, url=given) if given else job.spec.ticket
 

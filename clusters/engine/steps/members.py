@@ -1,4 +1,4 @@
-"""Containers and processes of members."""
+"""Steps for the containers and processes of members."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ _ETCD_EXIT_CODES = range(126)
 
 
 class MemberHandler(StepHandler):
-    """A step about the instance of one member."""
+    """Base class of steps on the instance of one member."""
 
     def observe(self, job: Job) -> ObservedInstance | None:
         return job.driver.find_instance(job.instance)
@@ -46,7 +46,7 @@ class CreateMember(MemberHandler):
         ):
             return Done(message=say("{name} is created", name=observed.name))
         if observed.state == RunState.CREATED:
-            return None  # an earlier attempt with other settings: made anew
+            return None  # from an attempt with other settings: recreate
         return Failed(
             code="spec_differs",
             why=say(
@@ -87,7 +87,7 @@ class StartMember(MemberHandler):
 
 
 class SetRestartPolicy(MemberHandler):
-    """The host may restart the member from now on."""
+    """Let the host restart the member automatically."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if (failure := missing_instance_failure(job, observed)) is not None:
@@ -102,7 +102,7 @@ class SetRestartPolicy(MemberHandler):
 
 
 class UnsetRestartPolicy(MemberHandler):
-    """The host leaves the member stopped once it has ended: it is to go."""
+    """Disable automatic restarts of a member that is to be removed."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None or not job.owns(observed):
@@ -117,9 +117,9 @@ class UnsetRestartPolicy(MemberHandler):
 
 
 class ForgetMember(StepHandler):
-    """The definition has one member less; of its data it knows as long as it is there.
+    """Remove a member from the definition, but track its remaining volume.
 
-    A host that is away may have some, and is asked when that is to be removed.
+    An unreachable host is assumed to have one, and is checked at cleanup.
     """
 
     def observe(self, job: Job) -> ObservedObject | None:
@@ -155,8 +155,10 @@ class RemoveMember(MemberHandler):
 
 
 def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
-    """Everything that makes the member what it is, and the hash of it: as it was made,
-    if the folder of its host has moved since."""
+    """Return the member's launch settings, labeled with their hash.
+
+    If the host's folder has `moved`, the hash uses the original path.
+    """
     spec, member = job.spec, job.member
     flags = member_flags(
         spec,
@@ -181,7 +183,7 @@ def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
         "name_servers": spec.ticket.name_servers if spec.capabilities.networks else (),
     }
     old_root, new_root = moved
-    # Without them the hash is that of earlier versions.
+    # Omit unset values, so the hash matches that of earlier versions.
     container_settings = {
         "memory": spec.memory,
         "cpus": spec.cpus,
@@ -197,7 +199,7 @@ def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
 
 
 def exit_failure(job: Job, name: str, observed: ObservedInstance) -> Failed:
-    """A member that ended by itself: its last lines and what they mean."""
+    """Return the failure of an exited member, diagnosed from its last log lines."""
     lines = job.backends.drivers[_host_of(job, observed)].log_tail(name, LINES_TO_READ)
     found = explain_log(lines)
     reason = _describe_exit(observed.member or name, observed)
@@ -221,7 +223,7 @@ def exit_failure(job: Job, name: str, observed: ObservedInstance) -> Failed:
 
 
 def _describe_exit(member: str, observed: ObservedInstance) -> Text:
-    """Small codes are etcd's own; all others say that something ended it."""
+    """Describe an exit: low codes are etcd's own, others mean it was killed."""
     if observed.exit_code is not None and observed.exit_code in _ETCD_EXIT_CODES:
         return say(
             "{member} exited unexpectedly with code {code}.",
@@ -234,7 +236,7 @@ def _describe_exit(member: str, observed: ObservedInstance) -> Text:
 
 
 def _await_first_member(job: Job) -> None:
-    """The others wait for this step; see core.order.led."""
+    """Give the first member a head start; the others wait for this step."""
     spec, member = job.spec, job.member
     is_first = spec.bootstrap not in BY_REGISTRY and member == spec.asked_first
     if is_first and spec.size > 1 and not job.formed:
@@ -258,7 +260,7 @@ def missing_instance_failure(
 
 
 def _empty_volume_failure(job: Job, observed: ObservedInstance | None) -> Failed | None:
-    """The failure for a member whose volume was emptied after it may have voted."""
+    """Return a failure if the volume was emptied after the member may have voted."""
     has_voted = job.formed and job.member.role == Role.VOTER
     if observed is None or not has_voted or job.driver.holds_data(observed.id):
         return None

@@ -1,4 +1,4 @@
-"""Steps that change who is a member, as `etcdctl member` does."""
+"""Steps that change cluster membership, as `etcdctl member` does."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -23,10 +23,10 @@ PEER_SECONDS = 0.5
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MembershipState:
-    """The member list, by the voter that answers `calls`; `serving` are IDs.
+    """The member list from the voter behind `calls`; `serving` holds member IDs.
 
-    `by_name` has the IDs with which members answer, `leader` is whom most follow.
-    `alarmed` are the IDs of members that have raised alarms, where that was asked.
+    `by_name` has the IDs that members report, `leader` the leader's ID. `alarmed` holds
+    the IDs of members with alarms, if those were queried.
     """
 
     calls: Membership
@@ -38,12 +38,12 @@ class MembershipState:
 
     @property
     def orphaned_alarms(self) -> frozenset[int]:
-        """Of members that have gone: nothing but a person would ever end them."""
+        """Return removed members that still have alarms, which etcd never clears."""
         return self.alarmed - {member.id for member in self.members} - {0}
 
 
 class LeaveCluster(StepHandler):
-    """etcd has forgotten the old member, whatever became of it."""
+    """Remove the old member from etcd's member list, whatever its state."""
 
     def observe(self, job: Job) -> MembershipState:
         listed = fetch_membership(job)
@@ -82,7 +82,7 @@ class LeaveCluster(StepHandler):
 
 
 class RemoveUnknownMember(StepHandler):
-    """A member that somebody has added by hand is gone from the list."""
+    """Remove a member that was added outside the panel."""
 
     def observe(self, job: Job) -> MembershipState:
         return fetch_membership(job)
@@ -97,7 +97,7 @@ class RemoveUnknownMember(StepHandler):
 
 
 class JoinCluster(StepHandler):
-    """The new member is listed as a learner, so that it may start."""
+    """Add the new member as a learner, so that it can start."""
 
     def observe(self, job: Job) -> MembershipState:
         return fetch_membership(job)
@@ -121,7 +121,7 @@ class JoinCluster(StepHandler):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LearnerState:
-    """A learner as the voters list it, and how it is itself."""
+    """The member list, the learner's instance, and whether the learner responds."""
 
     listed: MembershipState
     instance: ObservedInstance | None
@@ -129,7 +129,7 @@ class LearnerState:
 
 
 class PromoteMember(StepHandler):
-    """The learner has caught up, and votes from now on."""
+    """Promote the learner to a voter once it has caught up."""
 
     def observe(self, job: Job) -> LearnerState:
         return LearnerState(
@@ -178,8 +178,7 @@ def _instance_failure(job: Job, observed: ObservedInstance | None) -> Failed | N
 
 
 def fetch_membership(job: Job, seconds: float = PROBE_TIMEOUT) -> MembershipState:
-    """The member list by a voter that has just served a read: the leader, if it is
-    there."""
+    """Fetch the member list from a serving voter, preferably the leader."""
     reports = probe_members(job.spec, job.backends, seconds)
     serving = {name: report for name, report in reports.items() if report.serves}
     if not serving:
@@ -207,9 +206,9 @@ def _find_entry(
     *,
     by_name: bool = False,
 ) -> ListedMember | None:
-    """The line of a member; its URL tells it, for it has no name before it starts.
+    """Find a member's entry by peer URL, since it has no name until it starts.
 
-    `by_name`: somebody may have given it another URL.
+    `by_name` falls back to the name, in case its URL was changed externally.
     """
     url = spec.peer_url(member)
     found = [one for one in listed if url in one.peer_urls]
@@ -219,7 +218,7 @@ def _find_entry(
 
 
 def _find_old_entry(job: Job, observed: MembershipState) -> ListedMember | None:
-    """A learner without a name never started: an earlier attempt has added it."""
+    """Find the old member, ignoring an unnamed learner from an earlier attempt."""
     found = _find_entry(job.spec, job.member, observed.members, by_name=True)
     is_new = found is not None and found.is_learner and not found.name
     is_new = is_new and job.member.name not in job.spec.named
@@ -229,7 +228,7 @@ def _find_old_entry(job: Job, observed: MembershipState) -> ListedMember | None:
 def _build_initial_cluster(
     member: MemberSpec, new: ListedMember, listed: tuple[ListedMember, ...]
 ) -> str:
-    """Everybody by name and URL. Whoever has not started has no name: any will do."""
+    """Build `--initial-cluster`, with placeholder names for unstarted members."""
     names = {one.id: one.name or f"unstarted-{one.id:x}" for one in listed}
     names[new.id] = member.name
     return ",".join(f"{names[one.id]}={url}" for one in listed for url in one.peer_urls)

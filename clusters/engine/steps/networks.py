@@ -1,4 +1,4 @@
-"""The network on which containers reach one another by name."""
+"""Steps for the Docker network on which containers reach each other by name."""
 
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
@@ -8,7 +8,7 @@ from clusters.engine.steps.base import NETWORK, StepHandler, name_conflict_failu
 
 
 class CreateNetwork(StepHandler):
-    """The cluster's own network."""
+    """Create the cluster's own network."""
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
@@ -25,7 +25,7 @@ class CreateNetwork(StepHandler):
 
 
 class RemoveNetwork(StepHandler):
-    """The same, gone."""
+    """Remove the cluster's own network."""
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)

@@ -1,4 +1,4 @@
-"""Steps about members beyond the size: v2 proxies."""
+"""Steps for v2 proxies: the members beyond the cluster's size."""
 
 from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
@@ -11,11 +11,11 @@ PROBE_SECONDS = 1.0
 
 
 class StartProxy(StartMember):
-    """Running, when all others have formed the cluster."""
+    """Start a proxy after the other members have formed the cluster."""
 
 
 class AwaitProxy(StartMember):
-    """It answers as a proxy, not as a member."""
+    """Wait until the instance responds as a proxy, not as a member."""
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is not None and observed.state == RunState.EXITED:

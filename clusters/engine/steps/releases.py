@@ -1,4 +1,4 @@
-"""Steps that lead a cluster from one release of etcd to another."""
+"""Steps that move a cluster from one etcd version to another."""
 
 from collections.abc import Mapping
 
@@ -16,14 +16,17 @@ POLL_SECONDS = 0.5
 
 
 class VersionHandler(StepHandler):
-    """A step that asks all members for their releases."""
+    """Base class of steps that read the versions of all members."""
 
     def observe(self, job: Job) -> Mapping[str, MemberVersions]:
         return fetch_member_versions(job.spec, job.backends)
 
 
 class PrepareDowngrade(VersionHandler):
-    """All members write what the older release can read; before that none may start."""
+    """Enable the downgrade and wait until all members use the older storage format.
+
+    No member may start on the older version before that.
+    """
 
     def evaluate(
         self, job: Job, observed: Mapping[str, MemberVersions]
@@ -54,9 +57,9 @@ class PrepareDowngrade(VersionHandler):
 
 
 class CommitVersion(VersionHandler):
-    """The members work together as the release does, and so says the definition.
+    """Wait for the new cluster version, then store it in the definition.
 
-    A downgrade that etcd has not ended by then would hold them back at an upgrade.
+    Cancels a downgrade that etcd has not ended, which would block a later upgrade.
     """
 
     def evaluate(
@@ -80,7 +83,7 @@ class CommitVersion(VersionHandler):
 
 
 def _may_have_pending_downgrade(spec: ClusterSpec, *, at_target: bool) -> bool:
-    """Whether a downgrade may still be under way."""
+    """Return whether a downgrade may still be in progress."""
     current, before = Version.parse(spec.version), Version.parse(spec.former_version)
     if current is None or (
         before is not None and before.major_minor > current.major_minor
@@ -92,13 +95,13 @@ def _may_have_pending_downgrade(spec: ClusterSpec, *, at_target: bool) -> bool:
 def fetch_member_versions(
     spec: ClusterSpec, backends: Backends
 ) -> dict[str, MemberVersions]:
-    """What each member that takes part says; Unavailable while one is silent."""
+    """Return each member's versions; raise Unavailable if one does not respond."""
     etcd = backends.etcd(spec)
     return {m.name: etcd.maintenance(m.name).releases() for m in spec.peers}
 
 
 def get_maintenance_client(spec: ClusterSpec, backends: Backends) -> Maintenance:
-    """One that passes on to the others what it is told."""
+    """Return a client for any voter, which relays requests to the others."""
     return backends.etcd(spec).maintenance(spec.voters[0].name)
 
 
@@ -107,6 +110,6 @@ def _not_yet(reason: Text) -> NotYet:
 
 
 def _minor_version(raw: str) -> str:
-    """3.6 of 3.6.17; empty when there is none."""
+    """Return "3.6" for "3.6.17", or an empty string for an invalid version."""
     version = Version.parse(raw)
     return f"{version.major}.{version.minor}" if version else ""

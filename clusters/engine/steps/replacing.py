@@ -1,4 +1,4 @@
-"""The look at a cluster before one of its members is replaced."""
+"""The step that checks a cluster before a member is replaced."""
 
 from collections.abc import Iterator
 
@@ -13,7 +13,7 @@ from clusters.engine.steps.base import StepHandler, evaluate_findings
 
 
 class CheckReplacement(StepHandler):
-    """Neither the cluster nor the host is in the way of a replacement."""
+    """Check that the cluster and the host allow the replacement."""
 
     def observe(self, job: Job) -> tuple[Finding, ...]:
         return tuple(_findings(job))
@@ -23,8 +23,11 @@ class CheckReplacement(StepHandler):
 
 
 def _findings(job: Job) -> Iterator[Finding]:
-    """Whoever serves has its data, whatever was seen before; one that an earlier
-    attempt has made is gone on with."""
+    """Yield the findings for a replacement.
+
+    A serving member has its data, whatever was observed before. A learner from an
+    earlier attempt is continued.
+    """
     reports = probe_members(job.spec, job.backends)
     serving = [name for name, report in reports.items() if report.serves]
     is_resuming = job.member.role == Role.LEARNER and not job.member.waits_to_join

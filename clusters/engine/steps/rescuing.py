@@ -169,8 +169,11 @@ class SavePreviousData(_SaveVolumes):
 
 
 def _find_fallback_snapshot(job: Job) -> Manifest | None:
-    """The snapshot of a running member, which may be ahead of every volume. A failed
-    recovery has stopped that member, so its snapshot counts for the next one too."""
+    """Return a running member's snapshot, which may be ahead of every volume.
+
+    A failed recovery has stopped that member, so its snapshot counts for the next
+    recovery too.
+    """
     found = [get_saved_snapshot(job, StepKind.SAVE_RUNNING_DATA)]
     if job.spec.snapshot == OWN_SNAPSHOT:
         cluster = Cluster.objects.get(name=job.spec.name)
@@ -190,7 +193,7 @@ def _find_fallback_snapshot(job: Job) -> Manifest | None:
 
 
 def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
-    """An earlier snapshot with writes that the lagging survivors never received.
+    """Find an earlier snapshot with writes that the survivors never received.
 
     One above the last observed revision predates a reset of the data under the same ID.
     """
@@ -213,12 +216,15 @@ def _snapshot_ahead_of(job: Job, saved: Manifest) -> Manifest | None:
 
 
 def _with_step_tag(job: Job) -> Job:
-    """One operation saves several snapshots, so their manifests name the step too."""
+    """Add the step to the operation ID, since one operation saves several snapshots."""
     return replace(job, operation=f"{job.operation}/{job.step.kind}")
 
 
 def _is_reachable(job: Job, member: MemberSpec) -> bool:
-    """Hosts that the new members need are waited for; all others may be gone."""
+    """Return whether to use a member's host.
+
+    Hosts that the new members need are waited for; all others may be gone.
+    """
     driver = job.backends.drivers.get(member.host)
     if driver is None:
         return False
@@ -233,7 +239,7 @@ def _majority_has_volumes(job: Job) -> bool:
 
 
 def _has_data(job: Job, member: MemberSpec) -> bool:
-    """Docker shows the content of a volume only through a container."""
+    """Return whether a volume has data; Docker shows that only via a container."""
     driver = job.backends.drivers[member.host]
     volume = driver.find_volume(job.spec.volume(member))
     if volume is None or volume.read_error:
@@ -248,7 +254,10 @@ def _has_data(job: Job, member: MemberSpec) -> bool:
 
 
 def _lowers_revision(job: Job, replaced: Manifest) -> bool:
-    """The bump was chosen before the volumes of stopped members were read."""
+    """Return whether the replaced data is ahead of the planned revision.
+
+    The bump was chosen before the volumes of stopped members were read.
+    """
     if job.spec.snapshot == OWN_SNAPSHOT or not job.spec.raises_revision:
         return False
     return replaced.revision >= int(
@@ -293,7 +302,7 @@ def _get_skip_reason(job: Job) -> Text:
 
 
 def _build_saved_outcome(manifest: Manifest) -> Done:
-    """The result repeats what the recovery report needs, since snapshots expire."""
+    """Copy what the recovery report needs into the result: snapshots expire."""
     result = {
         "key": manifest.key,
         "member": manifest.member,

@@ -1,4 +1,4 @@
-"""What the steps of a restore or a recovery need to know about one another."""
+"""State shared between the steps of a restore or a recovery."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -31,7 +31,7 @@ TAKEN_BY = {
 
 
 def get_step_result(job: Job, kind: StepKind) -> Mapping[str, Any]:
-    """The result of a finished step of this operation; empty if there is none."""
+    """Return the result of a finished step of this operation, or an empty dict."""
     return _result(job.operation, kind)
 
 
@@ -48,7 +48,7 @@ def get_saved_snapshot(job: Job, kind: StepKind) -> Manifest | None:
 
 
 def get_source_snapshot(job: Job) -> Manifest | None:
-    """The snapshot that the operation restores."""
+    """Return the snapshot that the operation restores."""
     key = job.spec.snapshot
     if key in TAKEN_BY:
         return get_saved_snapshot(job, TAKEN_BY[key])
@@ -56,12 +56,12 @@ def get_source_snapshot(job: Job) -> Manifest | None:
 
 
 def with_old_members(job: Job) -> Job:
-    """The job with the stored definition in place of the planned one."""
+    """Return the job with the stored definition instead of the planned one."""
     return replace(job, spec=Cluster.objects.get(name=job.spec.name).to_spec())
 
 
 def require_no_quorum(old: Job) -> None:
-    """One linearizable read proves a quorum, which may acknowledge more writes."""
+    """Raise if a linearizable read succeeds: a quorum may accept more writes."""
     if any(report.serves for report in _reports(old).values()):
         raise BackendError(
             say("{name} has a quorum again.", name=old.spec.name),
@@ -71,7 +71,7 @@ def require_no_quorum(old: Job) -> None:
 
 
 def find_highest_revision(old: Job, source: Manifest | None) -> int:
-    """The highest revision that the cluster or a predecessor has served.
+    """Return the highest revision that the cluster or a predecessor has served.
 
     Any one source can be missing: members may be gone, snapshots deleted, and the last
     restore not yet observed.
@@ -101,8 +101,10 @@ def find_highest_revision(old: Job, source: Manifest | None) -> int:
 
 
 def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
-    """Clusters that may have had the same clients: those of the same name, the one
-    that `source` is of, and its earlier successors."""
+    """Return the names of clusters that may have had the same clients.
+
+    These are this cluster, the cluster of `source`, and that one's earlier successors.
+    """
     if source is None:
         return {cluster.name}
     creates = Operation.objects.filter(
@@ -117,7 +119,7 @@ def _related_names(cluster: Cluster, source: Manifest | None) -> set[str]:
 
 
 def build_commit_result(operation: str, planned: ClusterSpec) -> dict[str, Any]:
-    """What is stored with the restored definition; it needs the database only."""
+    """Build the result stored with the restored definition, from the database only."""
     key = planned.snapshot
     if key in TAKEN_BY:
         key = _result(operation, TAKEN_BY[key]).get("key", key)

@@ -1,4 +1,4 @@
-"""Steps that test a snapshot, or let a cluster go on with one."""
+"""Steps that verify a snapshot or restore a cluster from one."""
 
 import time
 from dataclasses import asdict, dataclass, replace
@@ -36,8 +36,11 @@ _RESTORED, _PREPARED = "restored", "prepared"
 
 
 class PrepareRestore(StepHandler):
-    """Before any member stops: the snapshot is here, every host has a suitable etcdutl,
-    and the highest served revision is recorded, so that all members get one bump."""
+    """Prepare a restore before any member stops.
+
+    Ensures that the snapshot is local and every host has a suitable etcdutl, and
+    records the highest served revision so that all members get the same bump.
+    """
 
     def observe(self, job: Job) -> bool:
         return job.spec.snapshot in TAKEN_BY or get_source_snapshot(job) is not None
@@ -78,7 +81,7 @@ class PrepareRestore(StepHandler):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RestoreTarget:
-    """Where the data of a member is to be, and what it is to be made from."""
+    """A member's target volume, and the snapshot to restore into it."""
 
     volume: ObservedObject | None
     is_complete: bool
@@ -86,9 +89,9 @@ class RestoreTarget:
 
 
 class RestoreData(StepHandler):
-    """A member's volume holds what the snapshot holds.
+    """Restore the snapshot into a member's volume.
 
-    What is not known to be whole is made anew: etcd also starts with half of it.
+    A volume not known to be complete is recreated: etcd would start on partial data.
     """
 
     def observe(self, job: Job) -> RestoreTarget:
@@ -126,7 +129,7 @@ class RestoreData(StepHandler):
 
 
 class VerifySnapshot(StepHandler):
-    """A snapshot was restored on trial, and what came of it stands beside it."""
+    """Test-restore a snapshot and record the result in its manifest."""
 
     def observe(self, job: Job) -> Manifest | None:
         return job.backends.catalog.folder.manifest(job.spec.snapshot)
@@ -160,7 +163,7 @@ class VerifySnapshot(StepHandler):
 
 
 class CommitRestore(StepHandler):
-    """The definition follows the members, which serve other data by now."""
+    """Store the restored volumes in the definition once the members use them."""
 
     def evaluate(self, job: Job, observed: None) -> Outcome | None:
         result = build_commit_result(job.operation, job.spec)
@@ -168,8 +171,10 @@ class CommitRestore(StepHandler):
 
 
 def _is_leftover(job: Job, volume: ObservedObject) -> bool:
-    """Restored by an earlier attempt that never started it, perhaps with another
-    revision bump. Members with different bumps would diverge."""
+    """Return whether an earlier attempt restored the volume but never used it.
+
+    It may have another revision bump, and members with different bumps would diverge.
+    """
     return job.formed and volume.labels.get(f"{LABEL}.operation") != job.operation
 
 
@@ -188,7 +193,7 @@ def _build_restore_request(
 
 
 def _await_download(job: Job) -> Outcome:
-    """It may be at another place: whoever copies brings it."""
+    """Wait for the snapshot's download from a destination; fail if none has it."""
     reason = job.backends.catalog.request_download(job.spec.snapshot)
     return NotYet(why=reason, retry_in=1) if reason else _snapshot_missing_failure()
 

@@ -1,4 +1,4 @@
-"""The step that copies what a cluster holds."""
+"""The step that takes a snapshot from a running member."""
 
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -45,7 +45,7 @@ _UNCAPPED = (SnapshotReason.BEFORE_RESTORE, SnapshotReason.RECOVERY)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SnapshotState:
-    """What this operation has finished before; otherwise how the members are."""
+    """The operation's finished snapshot, or else member reports and free space."""
 
     taken: Manifest | None
     reports: Mapping[str, MemberReport] = field(default_factory=dict)
@@ -55,7 +55,7 @@ class SnapshotState:
 
 
 class TakeSnapshot(StepHandler):
-    """The data of one member is in the panel's folder, checked and described."""
+    """Save one member's data to the snapshot folder, checked and with a manifest."""
 
     def observe(self, job: Job) -> SnapshotState:
         catalog = job.backends.catalog
@@ -110,7 +110,7 @@ class TakeSnapshot(StepHandler):
 
 
 class TakeSafetySnapshot(TakeSnapshot):
-    """The safety snapshot before a change, which does not begin if this step fails."""
+    """Take the safety snapshot before a change; a failure blocks the change."""
 
 
 def _reason(job: Job) -> SnapshotReason:
@@ -121,14 +121,14 @@ def _reason(job: Job) -> SnapshotReason:
 
 
 def _get_failed_sources(job: Job) -> tuple[str, ...]:
-    """Members that ended, or fell silent, while they were asked."""
+    """Return the members that exited or stopped responding during a transfer."""
     return tuple(job.scratch.get(_FAILED, "").split())
 
 
 def _build_manifest(
     job: Job, observed: SnapshotState, source: MemberSpec, client: Snapshots
 ) -> Manifest:
-    """All that is known before the copy begins: it holds this revision or a later."""
+    """Build the initial manifest; the snapshot has this revision or a later one."""
     spec, report = job.spec, observed.reports[source.name]
     return Manifest(
         cluster=spec.name,
@@ -136,7 +136,7 @@ def _build_manifest(
         cluster_id=as_hex(report.cluster_id),
         taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
         revision=report.revision,
-        compact_revision=0,  # the members tell it with their hashes
+        compact_revision=0,  # filled in with the members' hashes
         hash_kv=0,
         keys=client.keys(report.revision),
         members={},
@@ -155,7 +155,7 @@ def _build_manifest(
 
 
 def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> None:
-    """Write down what the member sends, and what all members hold at that time."""
+    """Save the member's snapshot stream and, in parallel, all members' hashes."""
     client = job.etcd.snapshots(source.name)
     initial = _build_manifest(job, observed, source, client)
     reachable = [m.name for m in job.spec.voters if observed.reports[m.name].reachable]
@@ -164,7 +164,7 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
         ThreadPoolExecutor(max_workers=1) as executor,
         closing(client.copy(job.stop)) as chunks,
     ):
-        # A member that reckons its hash does not begin with a copy before it has it.
+        # Start the stream first: a member that is hashing would delay it.
         first = next(chunks, b"")
         hashes_future = executor.submit(
             fetch_hashes, job.spec, job.backends, reachable, initial.revision

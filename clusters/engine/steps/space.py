@@ -1,4 +1,4 @@
-"""Steps that win back space in the databases of members."""
+"""Steps that reclaim database space: compaction and defragmentation."""
 
 from dataclasses import dataclass
 
@@ -22,14 +22,14 @@ PROBE_SECONDS = 5.0
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CompactionTarget:
-    """A member that serves, and the newest revision of all."""
+    """A client for a serving member, and the highest revision of all members."""
 
     calls: Maintenance
     revision: int
 
 
 class Compact(StepHandler):
-    """All revisions before the current one are dropped."""
+    """Drop all revisions before the current one."""
 
     def observe(self, job: Job) -> CompactionTarget | None:
         reports = probe_with_retry(job, lambda report: report.serves)
@@ -64,7 +64,7 @@ class DatabaseState:
 
 
 class Defragment(StepHandler):
-    """A member has rewritten its database file without the free pages.
+    """Rewrite a member's database file without its free pages.
 
     It is never skipped: the reported size in use lags behind a compaction.
     """

@@ -1,4 +1,4 @@
-"""Stop a member, never before the others can do without it."""
+"""The step that stops a member once the others can do without it."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -18,14 +18,14 @@ POLL_SECONDS = 0.2
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StopState:
-    """The member, and those that must serve first."""
+    """The member's instance, and the members that must serve before it stops."""
 
     instance: ObservedInstance | None
     awaited: tuple[str, ...]
 
 
 class StopMember(StepHandler):
-    """It has ended in good order, and nothing but the panel starts it again."""
+    """Stop a member gracefully, so that only the panel starts it again."""
 
     def observe(self, job: Job) -> StopState:
         instance = job.driver.find_instance(job.instance)
@@ -56,7 +56,7 @@ class StopMember(StepHandler):
 
 
 def _find_awaited_members(job: Job) -> Iterator[str]:
-    """Whoever was restarted before it, and as many others as a quorum needs."""
+    """Yield down members that were restarted earlier or that the quorum needs."""
     if BREAKS_QUORUM in job.accepted:
         return
     reports = probe_members(job.spec, job.backends)

@@ -1,4 +1,4 @@
-"""Where a member's data lives."""
+"""Steps that create and remove the data volumes of members."""
 
 from contextlib import suppress
 
@@ -17,7 +17,7 @@ _UNREACHABLE = "away"
 
 
 class CreateVolume(StepHandler):
-    """A place for the data of one member."""
+    """Create the data volume of one member."""
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(job.volume)
@@ -34,7 +34,7 @@ class CreateVolume(StepHandler):
 
 
 class RemoveVolume(StepHandler):
-    """The data of one member, gone for good."""
+    """Delete the data volume of one member for good."""
 
     def name(self, job: Job) -> str:
         return job.volume
@@ -59,14 +59,16 @@ class RemoveVolume(StepHandler):
 
 
 class RemoveOldData(RemoveVolume):
-    """The data of a member that is not there any more, and its container if the host
-    was away. One that stays away keeps no cluster from being deleted."""
+    """Remove a former member's volume, and its container if one is left.
+
+    A host that stays unreachable does not block deleting the cluster.
+    """
 
     def name(self, job: Job) -> str:
         return job.step.target
 
     def observe(self, job: Job) -> ObservedObject | None:
-        if job.step.host not in job.backends.drivers:  # somebody has removed the host
+        if job.step.host not in job.backends.drivers:  # the host was removed
             job.scratch[_UNREACHABLE] = job.step.host
             return None
         try:
@@ -99,9 +101,10 @@ class RemoveOldData(RemoveVolume):
 
 
 def _remove_network(job: Job) -> None:
-    """The members' own, where none of them is any more. The last of them can do it.
+    """Remove the cluster's network from a host that has no members left.
 
-    Two hosts may be one engine, whose network is in use.
+    Succeeds once the last container is gone. A network that is in use because two hosts
+    share an engine stays.
     """
     spec = job.spec
     if not (spec.capabilities.networks and spec.owns_network):
@@ -123,7 +126,7 @@ def _remove_network(job: Job) -> None:
 def _networks_in_use(job: Job) -> set[str]:
     found = set()
     for host in job.spec.hosts:
-        with suppress(BackendError):  # an engine that is away is not this one
+        with suppress(BackendError):  # an unreachable engine is not this one
             networks = networks_of(job.backends.drivers[host])
             network = networks.find_network(job.spec.network_name)
             found |= {network.id} if network else set()

@@ -41,7 +41,7 @@ class AlarmState:
 
 
 class ClearAlarms(StepHandler):
-    """No alarm is active. An alarm that still applies stays, and fails the step."""
+    """Disarm obsolete alarms. An alarm that still applies stays and fails the step."""
 
     def observe(self, job: Job) -> AlarmState:
         job.reports.clear()  # reports of earlier steps may show alarms disarmed since
@@ -83,7 +83,7 @@ class ClearAlarms(StepHandler):
 
 
 class VerifyWrites(ClearAlarms):
-    """No alarm is active, and the cluster has accepted a write."""
+    """Clear obsolete alarms, then check that the cluster accepts a write."""
 
     def evaluate(self, job: Job, observed: AlarmState) -> Outcome | None:
         cleared = super().evaluate(job, observed)

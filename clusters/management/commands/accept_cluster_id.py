@@ -1,4 +1,4 @@
-"""Accept another cluster ID, or older data, on the command line."""
+"""Accept a changed cluster ID or older data from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -14,7 +14,7 @@ from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
-    """Prints the ID that the cluster has from now on."""
+    """Prints the accepted cluster ID."""
 
     help = gettext_noop("Accept the members' current cluster ID and data.")
     examples = ("shop", "shop --cluster-id 8f2a2ec5c0087dcb")

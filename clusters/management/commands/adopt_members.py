@@ -14,7 +14,7 @@ from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
-    """Prints the differences that it has adopted."""
+    """Prints the differences that were adopted."""
 
     help = gettext_noop("Update an outdated configuration from the running members.")
     examples = ("shop", "shop --fingerprint 3c1f0a9be27d4a55")

@@ -12,7 +12,7 @@ from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
-    """It runs on a machine that has the folder, so there is no page for it."""
+    """Must run on a machine that has the folder, so it has no web page."""
 
     help = gettext_noop("Use this home's snapshot folder from now on.")
     examples = ("",)

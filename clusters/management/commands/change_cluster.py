@@ -1,4 +1,4 @@
-"""Say on the command line what the panel does to a cluster by itself."""
+"""Change a cluster's automation settings from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -17,7 +17,7 @@ from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
-    """Changes only what is named."""
+    """Changes only the settings that are given."""
 
     help = gettext_noop("Change a cluster's automatic repair and maintenance.")
     examples = ("shop --replace-after 15m", "shop --repair off")

@@ -22,7 +22,7 @@ from clusters.models.operation import Via
 
 
 class Command(ProvisioningCommand):
-    """From the words of a command line."""
+    """Builds the cluster request from the command's arguments."""
 
     help = gettext_noop("Create a cluster.")
     examples = (

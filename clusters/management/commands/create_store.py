@@ -1,4 +1,4 @@
-"""Make or name a discovery store from the command line."""
+"""Create or register a discovery store from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict, replace
@@ -33,7 +33,7 @@ _FILE_FIELDS = ("password", "ca", "cert", "key")
 
 
 class Command(OperationStartCommand):
-    """One that the panel runs, or with --member-url one that is there already."""
+    """Creates a managed store, or registers an external one with --member-url."""
 
     help = gettext_noop("Create a discovery store, or add an existing one.")
     examples = (
@@ -105,7 +105,7 @@ def _request(args: Namespace) -> StoreRequest:
 
 
 def _access(args: Namespace) -> StoreAccess:
-    """Secrets come from files: who looks at the processes sees command lines."""
+    """Read the credentials from files, because `ps` shows arguments."""
     texts = {}
     for name in _FILE_FIELDS:
         path = getattr(args, f"{name}_file")

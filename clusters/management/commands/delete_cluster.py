@@ -17,7 +17,7 @@ from clusters.queries import OperationProgress, RemovalView
 
 
 class Command(OperationStartCommand):
-    """Removes a cluster with all its data, once its name was typed."""
+    """Deletes a cluster and all its data after its name is confirmed."""
 
     help = gettext_noop("Delete a cluster and all its data.")
     examples = ("shop", "shop --confirm shop --wait")

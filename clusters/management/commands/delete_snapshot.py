@@ -15,7 +15,7 @@ from clusters.queries.finding import find_snapshot
 
 
 class Command(PanelCommand):
-    """A name would stand for another one a moment later: only an ID is taken."""
+    """Takes only an ID: a cluster name could mean another snapshot a moment later."""
 
     help = gettext_noop("Delete a snapshot.")
     examples = ("1f3a9c2e",)

@@ -1,4 +1,4 @@
-"""Let a discovery store go from the command line."""
+"""Delete a discovery store from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -17,7 +17,7 @@ from clusters.queries import OperationProgress, StorePage
 
 
 class Command(OperationStartCommand):
-    """Deletes one that the panel runs with its data; forgets any other."""
+    """Deletes a managed store with its data, or unregisters an external one."""
 
     help = gettext_noop("Delete a discovery store, or remove an external one.")
     examples = ("etcd-discovery --confirm etcd-discovery --wait",)

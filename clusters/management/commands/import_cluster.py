@@ -25,7 +25,7 @@ from clusters.queries.imports import ImportLine, ImportView, read_import
 
 
 class Command(ProvisioningCommand):
-    """Says what it makes of the file, and builds the cluster."""
+    """Reports how the file was interpreted, then creates the cluster."""
 
     help = gettext_noop("Create a cluster from the etcd services in a Compose file.")
     examples = (

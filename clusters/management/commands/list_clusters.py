@@ -23,7 +23,7 @@ STATES = tuple(state.value for state in ClusterState)
 
 
 class Command(PanelCommand):
-    """One line a cluster, those with the worst problems first."""
+    """Prints one line per cluster, worst state first."""
 
     help = gettext_noop("List clusters with their problems, worst first.")
     examples = ("", "--state no_quorum --state degraded", "--check --json")
@@ -65,7 +65,7 @@ class Command(PanelCommand):
 
 
 def _all_clusters() -> list[ClusterRow]:
-    """Every page of the list."""
+    """Return the rows of all pages."""
     rows: list[ClusterRow] = []
     after: str | None = ""
     while after is not None:

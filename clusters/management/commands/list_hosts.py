@@ -12,7 +12,7 @@ from clusters.management.lists import host_table
 
 
 class Command(PanelCommand):
-    """One line a host; below them why one cannot be used."""
+    """Prints one line per host, then the reason for each unusable one."""
 
     help = gettext_noop("List the hosts where members can run.")
     examples = ("",)

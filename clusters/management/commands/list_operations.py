@@ -14,7 +14,7 @@ from clusters.models.operation import OperationState
 
 
 class Command(PanelCommand):
-    """One line an operation, the newest first."""
+    """Prints one line per operation, newest first."""
 
     help = gettext_noop("List operations, newest first.")
     examples = ("", "--cluster shop --state failed")

@@ -13,7 +13,7 @@ from clusters.management.snapshots import snapshot_table
 
 
 class Command(PanelCommand):
-    """One line a snapshot, also of clusters that were deleted."""
+    """Prints one line per snapshot, including those of deleted clusters."""
 
     help = gettext_noop("List snapshots, newest first.")
     examples = ("", "--cluster shop")

@@ -11,7 +11,7 @@ from clusters.management.stores import store_table
 
 
 class Command(PanelCommand):
-    """One line a store; then why one can not be used."""
+    """Prints one line per store, then the reason for each unusable one."""
 
     help = gettext_noop("List discovery stores and their state.")
     examples = ("",)

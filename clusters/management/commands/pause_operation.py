@@ -8,7 +8,7 @@ from clusters.management.existing import OperationControlCommand
 
 
 class Command(OperationControlCommand):
-    """It stops where every member is there."""
+    """Pauses between two members, while all members are running."""
 
     help = gettext_noop("Pause an operation before the next member.")
     examples = ("shop --wait", "1f3a9c2e")

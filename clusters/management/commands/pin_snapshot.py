@@ -1,4 +1,4 @@
-"""Keep a snapshot from the command line."""
+"""Pin or unpin a snapshot from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -16,7 +16,7 @@ from clusters.queries.finding import find_snapshot
 
 
 class Command(PanelCommand):
-    """The panel never deletes a pinned one by itself."""
+    """The panel never deletes a pinned snapshot automatically."""
 
     help = gettext_noop("Pin a snapshot, so that the panel never deletes it.")
     examples = ("1f3a9c2e", "1f3a9c2e --off")

@@ -1,4 +1,4 @@
-"""Go on with what waits, without broker and worker."""
+"""Run pending operations without a broker or worker."""
 
 import signal
 import threading
@@ -17,7 +17,7 @@ STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
 
 class Command(PanelCommand):
-    """Does here and now what bell and beat would have others do."""
+    """Does in this process the work that Celery tasks and beat would trigger."""
 
     help = gettext_noop("Run all waiting operations now, without a worker.")
     examples = ("", "--forever")
@@ -32,7 +32,7 @@ class Command(PanelCommand):
         if not args.forever:
             self._once(args, stop.is_set, quiet=False)
             return ExitCode.DONE
-        # An exception out of a signal may get lost on its way; an event does not.
+        # An exception raised in a signal handler can be swallowed; an event cannot.
         before = {n: signal.signal(n, lambda *_: stop.set()) for n in STOP_SIGNALS}
         try:
             while not stop.is_set():

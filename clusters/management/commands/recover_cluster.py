@@ -18,7 +18,7 @@ from clusters.queries import OperationProgress
 
 
 class Command(OperationStartCommand):
-    """What is left is saved before anything is touched."""
+    """Saves the surviving data before it changes anything."""
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
     examples = ("shop --wait", "shop --hosts rack2 --wait")
@@ -68,7 +68,7 @@ class Command(OperationStartCommand):
         return self.report_operation(args, operation)
 
     def _print_relocations(self, name: str, hosts: Sequence[str]) -> None:
-        """Where members go that cannot stay."""
+        """Print the new hosts of members whose host is unreachable."""
         found = queries.preview_recovery(name, hosts)
         for member in found.members:
             if member.goes_to:

@@ -24,7 +24,7 @@ from clusters.queries.finding import find_snapshot
 
 
 class Command(OperationStartCommand):
-    """Of two ways one must be named: neither is done by mistake."""
+    """Requires either --as or --in-place, so that neither happens by mistake."""
 
     help = gettext_noop("Restore a snapshot, as a new cluster or in place.")
     examples = ("shop --as shop2 --wait", "1f3a9c2e --in-place --wait")

@@ -9,7 +9,7 @@ from clusters.management.existing import OperationControlCommand
 
 
 class Command(OperationControlCommand, ProvisioningCommand):
-    """A member that did not come back is tried again."""
+    """Retries a member that failed to start."""
 
     help = gettext_noop("Resume a paused operation.")
     examples = ("shop --wait", "1f3a9c2e")

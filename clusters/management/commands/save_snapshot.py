@@ -19,7 +19,7 @@ from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
 from clusters.queries.finding import find_snapshot
 
-# A large one may come over a slow line.
+# A large snapshot may have to be fetched over a slow connection.
 _FETCH_TIMEOUT_SECONDS = 3600.0
 
 

@@ -1,4 +1,4 @@
-"""Say on the command line how often snapshots are taken, and which are kept."""
+"""Show or change the snapshot schedule and retention from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -18,7 +18,7 @@ from clusters.queries import ScheduleView
 
 
 class Command(PanelCommand):
-    """Without a change it prints the schedule."""
+    """Applies any given changes, then prints the schedule."""
 
     help = gettext_noop("Show or change the snapshot schedule and retention.")
     examples = ("shop", "shop --every 1h --daily 14", "shop --every never")

@@ -21,7 +21,7 @@ from clusters.queries.words import translate_code
 
 
 class Command(PanelCommand):
-    """Prints the verdict and the membership table."""
+    """Prints the health summary and the member table."""
 
     help = gettext_noop("Show the state of a cluster and its members.")
     examples = ("shop", "shop --json")
@@ -41,12 +41,12 @@ class Command(PanelCommand):
 
 
 def _as_json(space: DatabaseSpace) -> dict[str, Any]:
-    """Its samples are for charts, which REST has."""
+    """Serialize the usage without its chart samples, which the REST API provides."""
     return {k: v for k, v in asdict(space).items() if k not in {"day", "month"}}
 
 
 def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
-    """What, why, what to do; then the members, and how to ask them oneself."""
+    """Yield the health summary, the members and the connection details."""
     yield from _health_lines(page)
     yield _("etcd %(version)s, %(mode)s, cluster ID %(id)s, last checked %(when)s") % {
         "version": page.version,
@@ -111,7 +111,7 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
 
 
 def _connection_lines(page: ClusterPage) -> Iterator[str]:
-    """Nothing, while others answer at all of its ports."""
+    """Yield how to connect, unless foreign processes hold all the cluster's ports."""
     if not page.endpoints:
         return
     yield page.etcdctl
@@ -125,7 +125,7 @@ def _connection_lines(page: ClusterPage) -> Iterator[str]:
 
 
 def _indented(commands: Iterable[str]) -> Iterator[str]:
-    """Apart from the sentences, to be copied."""
+    """Indent commands so that they stand out and can be copied."""
     return (f"    {line}" for line in commands)
 
 

@@ -16,7 +16,7 @@ from clusters.queries import OperationProgress
 
 
 class Command(OperationStartCommand):
-    """With `--wait` it shows what was taken."""
+    """With `--wait`, prints the new snapshot."""
 
     help = gettext_noop("Take a snapshot of a cluster.")
     examples = ("shop --wait",)

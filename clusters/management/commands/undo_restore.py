@@ -1,4 +1,4 @@
-"""Return to what a cluster held before a restore, from the command line."""
+"""Undo an in-place restore from the command line."""
 
 from argparse import Namespace
 
@@ -17,7 +17,7 @@ from clusters.queries import OperationProgress
 
 
 class Command(OperationStartCommand):
-    """What it holds now is set aside in turn."""
+    """Returns to the pre-restore data and sets the current data aside."""
 
     help = gettext_noop("Undo a restore in place.")
     examples = ("shop", "shop --confirm shop --wait")

@@ -1,4 +1,4 @@
-"""Take in a snapshot that was made elsewhere, from the command line."""
+"""Upload an external snapshot from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -18,7 +18,7 @@ from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
-    """The file is copied; it may be gone afterwards."""
+    """Copies the file, so the original can be deleted afterwards."""
 
     help = gettext_noop("Upload a snapshot that was made elsewhere.")
     examples = ("etcd-snapshot-1766412000 --name shop", "- --name shop")
